@@ -18,9 +18,14 @@ import (
 	"parley/internal/plan"
 )
 
-// assemble makes the manifest from the scans of all splits.
-func (sc *Scanner) assemble(ctx context.Context, splits []plan.Split, all *unitScan, holder string) (*ScanResult, error) {
-	scanned := splits
+// This file has the last step of a scan, which Scanner.Scan and Scanner.Assemble share. It joins the scans of all
+// splits into a manifest: the description of the dataset's files, rows, shards and columns that all nodes work from.
+
+// assemble makes the manifest from the scans of all splits, and sets the scanner's schema. holder is the address of
+// this process, which becomes the holder of any split that it has to scan again.
+func (sc *Scanner) assemble(ctx context.Context, splits []plan.Split, all *unitScan,
+	holder string) (*ScanResult, error) {
+	firstSplits := splits
 	splits, scans, err := sc.rescan(ctx, splits, all.Splits, holder)
 	if err != nil {
 		return nil, err
@@ -30,7 +35,8 @@ func (sc *Scanner) assemble(ctx context.Context, splits []plan.Split, all *unitS
 	if err := sc.listing.checkFiltered(m, scans); err != nil {
 		return nil, err
 	}
-	if err := sc.setSchema(ctx, headers, sc.listing.headerReader().FieldsOf(all.Fields, len(sc.listing.keyNames))); err != nil {
+	fields := sc.listing.headerReader().FieldsOf(all.Fields, len(sc.listing.keyNames))
+	if err := sc.setSchema(ctx, headers, fields); err != nil {
 		return nil, err
 	}
 	if skipped := sc.schema.documentWarnings(); m.Rows+m.Filtered == 0 && skipped != nil {
@@ -41,11 +47,16 @@ func (sc *Scanner) assemble(ctx context.Context, splits []plan.Split, all *unitS
 	}
 	// The label counts of the first scan are complete, since a rescan of these formats only serves to report an error.
 	if sc.schema.format.Name == "libsvm" || sc.schema.format.Name == "vw" {
-		if len(splits) != len(scanned) {
-			return nil, param.Errorf(param.Corrupt, "%s: has changed while it was scanned: do not modify it while a job reads it, and restart the job", sc.source.Path)
+		if len(splits) != len(firstSplits) {
+			return nil, param.Errorf(param.Corrupt, "%s: has changed while it was scanned: do not modify it while a "+
+				"job reads it, and restart the job", sc.source.Path)
 		}
 		labels := new(rowindex.LabelCounts)
-		labels.Merge(&all.Labels, func(l plan.Label) (int, int64) { return splits[l.File].File, splits[l.File].Line + l.Line })
+		// The labels name their place by a split and a line within it. The manifest needs a file and a line within
+		// that.
+		labels.Merge(&all.Labels, func(l plan.Label) (int, int64) {
+			return splits[l.File].File, splits[l.File].Line + l.Line
+		})
 		m.Labels = labels.Sorted()
 		m.MoreLabels = labels.More
 		m.Least = labels.Least
@@ -54,7 +65,7 @@ func (sc *Scanner) assemble(ctx context.Context, splits []plan.Split, all *unitS
 	return sc.completeManifest(ctx, m)
 }
 
-// completeManifest adds the shards and the columns to a manifest that has its splits.
+// completeManifest adds the shards, the warnings and the columns to a manifest that has its splits.
 func (sc *Scanner) completeManifest(ctx context.Context, m *plan.Manifest) (*ScanResult, error) {
 	locator, err := sc.newRowLocator(m)
 	if err != nil {
@@ -74,14 +85,15 @@ func (sc *Scanner) completeManifest(ctx context.Context, m *plan.Manifest) (*Sca
 
 // rescan scans the files again that could not be read in splits, or whose separator is not that of the
 // first file. It returns the final splits and their scans.
-func (sc *Scanner) rescan(ctx context.Context, splits []plan.Split, scans []rowindex.Scan, holder string) ([]plan.Split, []rowindex.Scan, error) {
+func (sc *Scanner) rescan(ctx context.Context, splits []plan.Split, scans []rowindex.Scan,
+	holder string) ([]plan.Split, []rowindex.Scan, error) {
 	byID := map[plan.SplitID]rowindex.Scan{}
 	for i, s := range scans {
 		byID[splits[i].SplitID] = s
 	}
 	splits = sc.listing.finalSplits(splits, func(id plan.SplitID) *fileheader.Header { return byID[id].Header })
 	scans = make([]rowindex.Scan, len(splits))
-	var again []int
+	var again []int // the final splits that have no scan yet
 	for i, s := range splits {
 		scans[i] = byID[s.SplitID]
 		if scans[i].Header == nil {
@@ -98,11 +110,11 @@ func (sc *Scanner) rescan(ctx context.Context, splits []plan.Split, scans []rowi
 	})
 }
 
-// addSplits completes the splits and the files of a manifest, and sums up their rows. It returns the
-// header of each file.
+// addSplits completes the splits and the files of a manifest, and sums up their rows and hashes. scans is parallel to
+// m.Splits. It returns the header of each file; equal headers are the same pointer.
 func (l *Listing) addSplits(m *plan.Manifest, scans []rowindex.Scan) []*fileheader.Header {
 	var hash rowhash.Hash
-	var lines int64
+	var lines int64 // of the current file before the current split, without its header
 	headers := make([]*fileheader.Header, len(l.files))
 	distinct := fileheader.NewSet()
 	for i, scan := range scans {
@@ -139,14 +151,15 @@ func (s *Source) checkRows(m *plan.Manifest) error {
 	case m.Rows > 0:
 		return nil
 	case m.Unlabelled > 0:
-		return param.Errorf(param.Invalid, "%s: none of %d rows has a label: write one before the bar, such as 1 | price:0.23", s.Path, m.Unlabelled)
+		return param.Errorf(param.Invalid, "%s: none of %d rows has a label: write one before the bar, such as "+
+			"1 | price:0.23", s.Path, m.Unlabelled)
 	case where != "":
 		return param.Errorf(param.Invalid, "%s: %w that meets the condition %s", s.Path, ErrNoRows, where)
 	}
 	return noRowsError(s.Path)
 }
 
-// checkFiltered rejects a condition with a column that no file has, or that no row meets.
+// checkFiltered rejects a condition (Source.Where) with a column that no file has, or that no row meets.
 func (l *Listing) checkFiltered(m *plan.Manifest, scans []rowindex.Scan) error {
 	if l.where == nil || m.Rows+m.Filtered == 0 {
 		return nil
@@ -162,7 +175,8 @@ func (l *Listing) checkFiltered(m *plan.Manifest, scans []rowindex.Scan) error {
 // repeatWarnings returns the warnings about headers within the files of a manifest, given the scans of its splits.
 func repeatWarnings(m *plan.Manifest, scans []rowindex.Scan) (all []param.Warning) {
 	var count int64
-	var first, reordered string
+	var first string     // the place of the first repeated header
+	var reordered string // that of the first header with another order
 	for i, scan := range scans {
 		split := m.Splits[i]
 		r := scan.Repeats

@@ -14,13 +14,19 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// SamplePieces is the maximum number of batches in ReadSample.
+// This file reads samples of the rows as a trained model sees them, with the values of its input columns. Its main use
+// is the drift baseline: histograms of the training data, which a model stores so that new data can be compared with
+// it. The sample from which features are scaled is in sample.go.
+
+// SamplePieces is the maximum number of batches in ReadSample. More pieces represent sorted data better, but each reads
+// a block of its own.
 const SamplePieces = 256
 
 // ReadSample reads about the given number of rows in parallel. It takes a run from a random position in each of
 // SamplePieces equal parts, so that sorted data is represented. each is called concurrently with the part's number, its
 // batch (with Inputs, and Raw if raw is set), and the indices of the valid rows.
-func (l *Loader) ReadSample(ctx context.Context, rows int64, raw bool, each func(piece int, b *Batch, good []int)) error {
+func (l *Loader) ReadSample(ctx context.Context, rows int64, raw bool,
+	each func(piece int, b *Batch, good []int)) error {
 	return l.readSample(ctx, rows, 1, func(r *BatchReader) { r.raw = raw }, each)
 }
 
@@ -28,6 +34,7 @@ func (l *Loader) ReadSample(ctx context.Context, rows int64, raw bool, each func
 func (l *Loader) readSample(ctx context.Context, rows, pieceRows int64, setUp func(*BatchReader),
 	each func(piece int, b *Batch, good []int)) error {
 	m := l.manifest
+	// If all rows are read, a piece has about 1,024 of them, as a shard does, or more.
 	pieces := min(SamplePieces, (m.Rows+1023)/1024)
 	if rows < m.Rows {
 		pieces = min(SamplePieces, rows/pieceRows)
@@ -51,12 +58,13 @@ func (l *Loader) readSample(ctx context.Context, rows, pieceRows int64, setUp fu
 		defer readers.Put(r)
 		first, end := int64(i)*m.Rows/pieces, int64(i+1)*m.Rows/pieces
 		n := min(end-first, (rows+pieces-1)/pieces)
+		// The run begins at a position that a hash of its number gives, so that the sample is always the same.
 		first += int64(linalg.Mix(uint64(i)+1) % uint64(end-first-n+1))
 		b, err := r.Read(ctx, first, n)
 		if err != nil {
 			return err
 		}
-		var good []int
+		var good []int // the rows of the batch that are not bad
 		for row := range int(n) {
 			if b.BadRow(row) == nil && !m.IsBad(first+int64(row)) {
 				good = append(good, row)
@@ -73,7 +81,8 @@ func (l *Loader) RowWidth(ctx context.Context) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	n := min(256, l.manifest.Rows)
+	const probeRows = 256 // the width only sizes samples, so a rough mean is enough
+	n := min(probeRows, l.manifest.Rows)
 	b, err := r.Read(ctx, 0, n)
 	if err != nil {
 		return 0, err
@@ -85,12 +94,21 @@ func (l *Loader) RowWidth(ctx context.Context) (int64, error) {
 	return max(width, 1), nil
 }
 
-// The sample for the drift baseline has about baselineValues values, but from baselineLeastRows to baselineMostRows
-// rows. Each of its pieces reads a whole block, and so takes at least baselinePieceRows from it.
-const baselineValues, baselineLeastRows, baselineMostRows, baselinePieceRows = 1 << 20, 1 << 10, 1 << 16, 16
-
-// baselineMostValues lets very wide tables have down to a quarter of baselineLeastRows, since a value takes some 30 bytes.
-const baselineMostValues = 1 << 23
+// These constants size the sample for the drift baseline. More rows give smoother histograms, and take longer to read.
+const (
+	// baselineValues is about how many values the sample has, so that it costs the same for any width of the rows.
+	baselineValues = 1 << 20
+	// baselineLeastRows keeps the histograms of a wide table from being mere noise.
+	baselineLeastRows = 1 << 10
+	// baselineMostRows bounds the sample of a narrow table, for which more rows would add little.
+	baselineMostRows = 1 << 16
+	// baselinePieceRows is the fewest rows of a piece of the sample. Each piece reads a whole block, however few it
+	// takes.
+	baselinePieceRows = 16
+	// baselineMostValues lets very wide tables have down to a quarter of baselineLeastRows, since a value takes some 30
+	// bytes.
+	baselineMostValues = 1 << 23
+)
 
 // Baseline returns the histograms of the training data, as the JSON of a drift.Baseline. It is nil for hashed sparse
 // rows, whose features have no names.
@@ -99,6 +117,7 @@ func (l *Loader) Baseline(ctx context.Context) ([]byte, error) {
 	if m.Sparse && (m.Hashed || l.source.Spec.Hash != nil) {
 		return nil, nil
 	}
+	// The fit has counted the categories of some columns in all rows. The sample leaves those out.
 	counted, err := drift.Decode(m.Baseline)
 	if err != nil {
 		return nil, param.Errorf(param.Invalid, "%s: the manifest's baseline: %w", l.source.Path, err)
@@ -136,7 +155,7 @@ func (l *Loader) Baseline(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return builder.Baseline(rows >= m.Rows && share == 1, func(column uint32) string {
+	columnName := func(column uint32) string { // of sparse rows: its word, or its id as the files write it
 		switch {
 		case int(column) < len(m.Names):
 			return m.Names[column]
@@ -144,10 +163,13 @@ func (l *Loader) Baseline(ctx context.Context) ([]byte, error) {
 			column++
 		}
 		return strconv.FormatUint(uint64(column), 10)
-	}).Encode(), nil
+	}
+	isComplete := rows >= m.Rows && share == 1
+	return builder.Baseline(isComplete, columnName).Encode(), nil
 }
 
-// countSamplingRate returns the sampling rate that keeps a ReadSample within size after rows are repeated by their counts.
+// countSamplingRate returns the rate that keeps a ReadSample of size rows within that size after its rows are repeated
+// by their counts. It is 1 unless the weights are counts.
 func (l *Loader) countSamplingRate(ctx context.Context, size int64) (float64, error) {
 	if !l.manifest.Counted {
 		return 1, nil
@@ -161,9 +183,9 @@ func (l *Loader) countSamplingRate(ctx context.Context, size int64) (float64, er
 	return min(1, float64(size)/float64(total.Load())), err
 }
 
-// repeatByCount repeats each row about share times its count, by systematic sampling.
+// repeatByCount returns the indices of rows, each repeated about share times its count, by systematic sampling.
 func repeatByCount(b *Batch, rows []int, share float64) (repeated []int) {
-	due := 0.5
+	due := 0.5 // the fraction of a row that is owed; starting at a half rounds to the nearest count
 	for _, row := range rows {
 		for due += float64(share * float64(batch.Count(batch.Weight(b.Features.Weights, row)))); due >= 1; due-- {
 			repeated = append(repeated, row)

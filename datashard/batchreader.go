@@ -17,6 +17,10 @@ import (
 	"parley/internal/rows/table"
 )
 
+// This file reads rows for a trained model: for predictions, evaluations and drift. Unlike Loader.Load, which serves
+// training, a BatchReader caches nothing, reports bad rows instead of failing, and also returns raw cells. It reads a
+// batch run by run; a rowRun is some consecutive rows of one file.
+
 // Batch is consecutive rows of a dataset, as a trained model reads them.
 type Batch struct {
 	// Features has a row for each row of the data. Those of bad rows are empty.
@@ -25,27 +29,30 @@ type Batch struct {
 	// datetime column has the kind Text in a batch where some value does not fit its usual kind. All cells of a row
 	// that cannot be split into columns are missing.
 	Cells table.Batch
-	// Inputs has the parsed values of the model's input columns, if Source.Evaluation or Source.Like is set. Raw has
-	// the unparsed cells of these columns, if ReadSample is called with raw set.
+	// Inputs has the parsed values of the model's input columns, if Source.Evaluation or Source.Like is set.
 	Inputs []feature.InputValues
-	Raw    table.Batch
+	// Raw has the unparsed cells of the same columns, if ReadSample is called with raw set.
+	Raw table.Batch
 	// Bad are the rows that cannot be used, in order. Their Row is a position in the dataset.
 	Bad []plan.BadRow
 	// Blank counts the rows of an unlabeled csv or tsv file that have no value in any input of the model.
-	Blank      int64
+	Blank int64
+	// FirstBlank says where the first of these rows is. It is valid only if Blank is positive.
 	FirstBlank plan.BadRow
 	// Lacking counts, by input column, the rows of the runs in which that column has no value at all.
 	Lacking map[string]int64
 	// Unreadable counts the cells that the features have taken for missing values.
 	Unreadable feature.UnreadableCells
 	// Skipped counts the lines of an unlabeled csv or tsv file that consist only of separators, and so yield no row.
-	// FirstSkipped is the first of them, as FILE:LINE.
-	Skipped      int64
+	Skipped int64
+	// FirstSkipped is the first of these lines, as FILE:LINE, or empty.
 	FirstSkipped string
-	// Terms counts the terms that were looked up in the model's vocabulary, and Dropped those that it lacks.
-	Terms, Dropped int64
+	// Terms counts the terms of text that were looked up in the model's vocabulary.
+	Terms int64
+	// Dropped counts those of them that the vocabulary lacks.
+	Dropped int64
 
-	namer featureNamer
+	namer featureNamer // serves FeatureOf
 }
 
 // BadRow returns the description of a row of the batch if it is bad, and otherwise nil.
@@ -53,7 +60,9 @@ func (b *Batch) BadRow(row int) *plan.BadRow {
 	if len(b.Bad) == 0 {
 		return nil
 	}
-	i, found := sort.Find(len(b.Bad), func(i int) int { return cmp.Compare(b.Features.FirstRow+int64(row), b.Bad[i].Row) })
+	i, found := sort.Find(len(b.Bad), func(i int) int {
+		return cmp.Compare(b.Features.FirstRow+int64(row), b.Bad[i].Row)
+	})
 	if !found {
 		return nil
 	}
@@ -62,12 +71,12 @@ func (b *Batch) BadRow(row int) *plan.BadRow {
 
 // BatchReader reads rows by position, without a cache. Only one goroutine at a time may use it.
 type BatchReader struct {
-	loader        *Loader
-	featureParser *rowParser
-	cellParser    *rowParser // a second one, since feature extraction modifies the cells that it reads
-	keep          []int
-	raw           bool // whether to fill Batch.Raw
-	batch         Batch
+	loader        *Loader    // finds the rows
+	featureParser *rowParser // computes Batch.Features
+	cellParser    *rowParser // parses Batch.Cells, since feature extraction modifies the cells that it reads
+	keep          []int      // the positions of the columns Source.Keep
+	raw           bool       // whether to fill Batch.Raw
+	batch         Batch      // the result of the last Read, whose memory is reused
 }
 
 // NewBatchReader returns a new reader. The error is Invalid if the rows do not fit the model, or if a column of
@@ -80,7 +89,8 @@ func (l *Loader) NewBatchReader() (*BatchReader, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &BatchReader{loader: l, featureParser: l.parsers.Get().(*rowParser), cellParser: l.schema.newRowParser(l.manifest), keep: keep}
+	r := &BatchReader{loader: l, featureParser: l.parsers.Get().(*rowParser),
+		cellParser: l.schema.newRowParser(l.manifest), keep: keep}
 	r.batch.Cells.Columns = make([]table.Column, len(keep))
 	r.batch.namer.loader = l
 	if l.source.Evaluation || l.source.Like != nil {
@@ -109,8 +119,9 @@ func (r *BatchReader) Read(ctx context.Context, first, rows int64) (*Batch, erro
 	var size int64
 	err := r.loader.locator.eachRun(ctx, first, rows, &p.buffer, func(run rowRun) (err error) {
 		size += int64(len(run.data))
-		if size > math.MaxUint32 {
-			return param.Errorf(param.Invalid, "%s:%d: the %d rows around this one have more than 4 GiB: shorten them", run.file.Path, run.line, rows)
+		if size > math.MaxUint32 { // the offsets of cells have 32 bits
+			return param.Errorf(param.Invalid, "%s:%d: the %d rows around this one have more than 4 GiB: shorten them",
+				run.file.Path, run.line, rows)
 		}
 		before := b.Features.Rows()
 		if b.Bad, err = p.appendRun(&b.Features, b.Bad, run, nil); err != nil {
@@ -133,7 +144,8 @@ func (r *BatchReader) Read(ctx context.Context, first, rows int64) (*Batch, erro
 	return b, err
 }
 
-// KeptCells calls each with the Batch.Cells of all rows, so many at a time. It computes no features.
+// KeptCells calls each with the Batch.Cells of the whole dataset, in batches of up to rows rows. It computes no
+// features.
 func (l *Loader) KeptCells(ctx context.Context, rows int64, each func(*table.Batch) error) error {
 	r, err := l.NewBatchReader()
 	for first := int64(0); first < l.manifest.Rows && err == nil; first += rows {
@@ -178,7 +190,8 @@ func (r *BatchReader) countBlank(run rowRun) {
 	}
 }
 
-// appendCells appends the kept columns of the run that was parsed last.
+// appendCells appends the kept columns of a run to Batch.Cells. It fails on a row whose kept cells cannot be read,
+// unless that row is bad for the features too.
 func (r *BatchReader) appendCells(run rowRun) error {
 	cells := &r.batch.Cells
 	p := r.cellParser
@@ -199,7 +212,8 @@ func (r *BatchReader) appendCells(run rowRun) error {
 	return nil
 }
 
-// appendColumn appends the cells of src to dst, whose current length is before.
+// appendColumn appends the first rows cells of src to dst, whose current length is before. If their kinds differ, both
+// become text.
 func appendColumn(dst *table.Column, before int, src *table.Column, rows int) {
 	src.Expand()
 	if before == 0 {
@@ -277,12 +291,14 @@ func (l *Loader) NewApplier() *feature.Applier {
 // featureNamer finds out which feature produced a hashed column of a row. Only the feature extractor knows that, and
 // only for the rows that it processed last, so the rows are parsed again on demand.
 type featureNamer struct {
-	loader     *Loader
-	parser     *rowParser
-	rows       batch.CSR
-	first, end int64 // the rows that parser has parsed last
+	loader *Loader    // of the batch
+	parser *rowParser // nil until the first call
+	rows   batch.CSR  // receives the features, which are not used
+	first  int64      // the position in the dataset of the first row that parser has parsed last
+	end    int64      // the position after the last one; 0 if there are none
 }
 
+// errFirstRunOnly ends the iteration in FeatureOf after one run. It is never returned to a caller.
 var errFirstRunOnly = errors.New("datashard: stop after the first run")
 
 // FeatureOf returns the name of the feature that produced a model column in a row of the batch. The name is empty for
@@ -298,7 +314,8 @@ func (b *Batch) FeatureOf(ctx context.Context, row int, column uint32) (string, 
 	}
 	if at < n.first || at >= n.end {
 		n.end = 0
-		err := n.loader.locator.eachRun(ctx, at, int64(b.Features.Rows()-row), &n.parser.buffer, func(run rowRun) error {
+		rest := int64(b.Features.Rows() - row)
+		err := n.loader.locator.eachRun(ctx, at, rest, &n.parser.buffer, func(run rowRun) error {
 			n.rows.Reset()
 			if err := n.parser.appendModelRows(&n.rows, run, nil); err != nil {
 				return err

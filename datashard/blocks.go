@@ -13,19 +13,23 @@ import (
 	"parley/internal/process/panics"
 )
 
+// This file sets up the caches of a Loader, which Scanner.Loader does once. Parsed rows are cached in blocks of
+// consecutive shards, in memory and optionally on disk (Options.Blocks). Here are the size of a block, the size of the
+// memory cache, and the keys under which blocks are found again.
+
 // shardsOfBlock returns how many shards are parsed and cached together as a block: the smallest power of two, up to
-// plan.UnitShards, that gives blocks of least bytes. text is the size of the dataset. The result is 1 if the other
-// shards of a block would be parsed in vain, because other trainers use them or no cache can keep them.
-func (l *Loader) shardsOfBlock(text, least int64) int {
-	if l.distributed || l.options.Blocks == nil && parsedBytesPerTextByte*text > l.options.CacheBytes {
+// plan.UnitShards, that gives blocks of at least blockBytes. dataBytes is the size of the dataset. The result is 1 if
+// the other shards of a block would be parsed in vain, because other trainers use them or no cache can keep them.
+func (l *Loader) shardsOfBlock(dataBytes, blockBytes int64) int {
+	if l.distributed || l.options.Blocks == nil && parsedBytesPerTextByte*dataBytes > l.options.CacheBytes {
 		return 1
 	}
 	if l.bypassCache {
-		least /= 16 // loading a shard then reads its whole block, so blocks must be small
+		blockBytes /= 16 // loading a shard then reads its whole block, so blocks must be small
 	}
 	m := l.manifest
 	n := 1
-	for n < plan.UnitShards && text*int64(n) < least*int64(len(m.Shards)) {
+	for n < plan.UnitShards && dataBytes*int64(n) < blockBytes*int64(len(m.Shards)) {
 		n *= 2
 	}
 	return n
@@ -37,28 +41,30 @@ const parsedBytesPerTextByte = 2
 // nonzeroBytes is the size of one nonzero of a parsed row: its column index and its value.
 const nonzeroBytes = 8
 
-// sizeCache sets up the memory cache. It stays small if a trainer's share of the data is much larger, since random
-// access would rarely hit it.
+// sizeCache sets up the memory cache, and decides how the caches are used. blockBytes is the desired size of a block.
+// The cache stays small if a trainer's share of the data is much larger, since random access would rarely hit it.
 func (l *Loader) sizeCache(blockBytes int64) {
 	holders := map[string]bool{}
 	for _, s := range l.manifest.Splits {
 		holders[s.Holder] = true
 	}
-	text := l.TextBytes()
+	dataBytes := l.TextBytes()
 	limit := l.options.CacheBytes
 	if l.transform != nil { // a parsed nonzero can be larger than the text of its cell
-		text = max(text, l.manifest.Rows*int64(l.transform.Features())*nonzeroBytes)
+		dataBytes = max(dataBytes, l.manifest.Rows*int64(l.transform.Features())*nonzeroBytes)
 	}
 	l.distributed = l.manifest.HasHolders() && l.options.Trainers != nil && l.options.Trainers() > 1
-	l.bypassCache = text/int64(max(1, len(holders))) > 2*max(0, limit)
+	// A trainer parses about the share of one holder. If that is over twice the limit, most loads would miss.
+	l.bypassCache = dataBytes/int64(max(1, len(holders))) > 2*max(0, limit)
 	if l.bypassCache {
-		limit /= 32
+		limit /= 32 // the memory is better left to others; the rest serves the blocks that are in use
 	}
 	l.memoryCache = rowcache.New(limit)
-	l.shardsPerBlock = l.shardsOfBlock(text, blockBytes)
+	l.shardsPerBlock = l.shardsOfBlock(dataBytes, blockBytes)
 	// For a single pass, typed rows are converted faster than they are cached, unless shards are tiny.
 	if l.source.ReadOnce && l.schema.format == format.Typed && plan.ShardRows(l.manifest.Rows) >= format.BlockRows/2 {
 		l.diskCache = nil
+		// A trainer parses about the share of one holder. If that is over twice the limit, most loads would miss.
 		l.bypassCache = true
 		l.shardsPerBlock = 1
 	}
@@ -75,34 +81,51 @@ func (l *Loader) TextBytes() (n int64) {
 // computeContentKey hashes everything that the parsed rows depend on.
 func (l *Loader) computeContentKey() string {
 	m := l.manifest
+	// The names and the order of the fields are part of the key.
 	return panics.Must(cachekey.Of(struct {
-		Generation      int
-		Data, Format    string
-		Columns         []string
-		Hashed          int64
-		ZeroBased, Bare bool
-		Transform       [16]byte
-		Together        int
-		Unpacked        string
-		Weighted        bool
-		Layout          []layoutKey
-		OfModel         bool `json:",omitempty"` // a trained model recodes labels differently from training
-	}{cachekey.Generation, m.SHA256, l.schema.format.Name, l.schema.names, l.schema.hashedColumns(), l.schema.zeroBased(m), l.source.Unlabeled, l.digest.Bytes(), l.shardsPerBlock,
-		l.schema.unpacked.Format, l.schema.unpacked.Weighted, l.schema.layoutKeys(m), l.source.Fitted != nil}))
+		Generation int
+		Data       string
+		Format     string
+		Columns    []string
+		Hashed     int64
+		ZeroBased  bool
+		Bare       bool
+		Transform  [16]byte
+		Together   int
+		Unpacked   string
+		Weighted   bool
+		Layout     []layoutKey
+		OfModel    bool `json:",omitempty"`
+	}{
+		Generation: cachekey.Generation,
+		Data:       m.SHA256,
+		Format:     l.schema.format.Name,
+		Columns:    l.schema.names,
+		Hashed:     l.schema.hashedColumns(),
+		ZeroBased:  l.schema.zeroBased(m),
+		Bare:       l.source.Unlabeled,
+		Transform:  l.digest.Bytes(),
+		Together:   l.shardsPerBlock,
+		Unpacked:   l.schema.unpacked.Format,
+		Weighted:   l.schema.unpacked.Weighted,
+		Layout:     l.schema.layoutKeys(m),
+		OfModel:    l.source.Fitted != nil, // a trained model recodes labels differently from training
+	}))
 }
 
 // layoutKey has the properties of a file that affect its parsed rows but are not covered by the data hash, such as the
 // order of its columns. It is part of the cache key.
 type layoutKey struct {
-	Rows  int64
-	Order []int
-	Keys  []string
-	Zones map[string]string `json:",omitempty"`
+	Rows  int64             // in the file, which tells the rows that the other fields apply to
+	Order []int             // as in fileLayout.order
+	Keys  []string          // the values of its partition keys
+	Zones map[string]string `json:",omitempty"` // the time zones of its columns, by name
 }
 
 // layoutKeys returns the layoutKey of each file, or nil if the data hash suffices.
 func (s *Schema) layoutKeys(m *plan.Manifest) (all []layoutKey) {
-	if s.keyColumns == 0 && !slices.ContainsFunc(s.layouts, func(l *fileLayout) bool { return l.order != nil || len(l.Unpacked.Zones) > 0 }) {
+	matters := func(l *fileLayout) bool { return l.order != nil || len(l.Unpacked.Zones) > 0 }
+	if s.keyColumns == 0 && !slices.ContainsFunc(s.layouts, matters) {
 		return nil
 	}
 	for i, l := range s.layouts {
@@ -111,8 +134,8 @@ func (s *Schema) layoutKeys(m *plan.Manifest) (all []layoutKey) {
 	return all
 }
 
-// blockCacheKey returns the cache key of a block with the given quarantined rows. They are part of the key because they are
-// cached as empty rows, which a job that does not quarantine them would take for valid.
+// blockCacheKey returns the cache key of a block with the given quarantined rows. They are part of the key because they
+// are cached as empty rows, which a job that does not quarantine them would take for valid.
 func (l *Loader) blockCacheKey(bad []int64) string {
 	if len(bad) == 0 {
 		return l.contentKey
@@ -121,7 +144,8 @@ func (l *Loader) blockCacheKey(bad []int64) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// withDeclaredTypes adds the declared types to the parts of a cache key, since the data hash takes 1 and 1.0 for the same.
+// withDeclaredTypes adds the declared types to the parts of a cache key, since the data hash takes 1 and 1.0 for the
+// same.
 func (s *Schema) withDeclaredTypes(parts ...any) []any {
 	for _, l := range s.distinct {
 		if len(l.Unpacked.Declared) > 0 {

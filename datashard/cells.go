@@ -9,13 +9,17 @@ import (
 	"parley/internal/rows/table"
 )
 
+// This file gives access to the raw cells of a dataset, before any features are made of them, and to the place of a row
+// in its file. Profiles, conversions and error messages use it.
+
 // Cells calls each with the wanted columns (positions in Schema.Columns) of all rows, as text and in order. first is
 // the position of the batch's first row. A batch is valid during the call.
 func (l *Loader) Cells(ctx context.Context, want []int, each func(b *table.Batch, first int64) error) error {
 	return l.CellsWithNumbers(ctx, want, func(int) bool { return false }, each)
 }
 
-// CellsWithNumbers is Cells, except that numbers of typed files stay numbers in the columns that keeps selects.
+// CellsWithNumbers is like Cells, except that the numbers of Parquet and Arrow files stay numbers in the columns for
+// which keeps returns true.
 func (l *Loader) CellsWithNumbers(ctx context.Context, want []int, keeps func(column int) bool,
 	each func(b *table.Batch, first int64) error) error {
 	r := l.schema.newRowParser(l.manifest)
@@ -60,8 +64,10 @@ func (l *Loader) ErrorAt(ctx context.Context, row int64, reason string) error {
 	return param.Errorf(param.Invalid, "%s:%d: %s", file, line, reason)
 }
 
-// eachCells parses the wanted columns of consecutive shards. each finds the cells of a run in the parser's table.
-func (l *Loader) eachCells(ctx context.Context, shards []plan.Shard, want []int, each func(*rowParser, rowRun) error) error {
+// eachCells parses the wanted columns of consecutive shards, with a parser from the pool. It calls each after every run
+// of rows, whose cells are then in the parser's table.
+func (l *Loader) eachCells(ctx context.Context, shards []plan.Shard, want []int,
+	each func(*rowParser, rowRun) error) error {
 	r := l.parsers.Get().(*rowParser)
 	defer l.parsers.Put(r)
 	return l.locator.eachParsedRun(ctx, r, shards, want, each)

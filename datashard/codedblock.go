@@ -10,6 +10,10 @@ import (
 	"parley/internal/rows/coded"
 )
 
+// This file loads the rows of a table as coded blocks, in which each column is stored as its distinct values and a
+// short code for each row (docs/adr/0059-coded-blocks.md). Full-batch methods, which read all rows in every pass, use
+// these instead of the sparse rows of Loader.Load.
+
 // maxCodedCells bounds the rows times the features of a coded block, and so the memory in which it is built.
 const maxCodedCells = 1 << 22
 
@@ -25,20 +29,23 @@ func (l *Loader) BlockRows() int64 {
 // isDense reports whether the data has coded blocks that are mostly numbers, and enough of them for matrix products to
 // pay. It depends only on the job and the data.
 func (l *Loader) isDense() bool {
-	const leastCells = 1 << 20
+	const leastCells = 1 << 20 // a judgement: smaller tables train quickly in any layout
 	return l.BlockRows() > 0 && l.featureCells() >= leastCells && l.transform.IsDense()
 }
 
+// featureCells returns the rows times the features of the dataset. The loader must have a transform.
 func (l *Loader) featureCells() int64 { return l.manifest.Rows * int64(l.transform.Features()) }
 
-// ExpectsBlocks reports whether training will probably use LoadBlock, so that there is no point in caching shards for it.
+// ExpectsBlocks reports whether training will probably use LoadBlock, so that there is no point in caching shards for
+// it.
 func (l *Loader) ExpectsBlocks() bool {
+	// A dense table also counts as large if the sample, which would be cached, has less than half of it.
 	large := l.manifest.Rows >= plan.CodedRows || l.isDense() && l.featureCells() > 2*sampleNonzeros
 	return l.source.InOrder && large && l.BlockRows() > 0
 }
 
-// LoadBlock returns the rows that Load gives for consecutive shards, as one coded block. It uses no cache. The errors are
-// those of Load.
+// LoadBlock returns the rows that Load gives for consecutive shards, as one coded block. It uses no cache. The errors
+// are those of Load.
 func (l *Loader) LoadBlock(ctx context.Context, shards []plan.Shard) (*coded.Block, error) {
 	l.parseSlots <- struct{}{}
 	defer func() { <-l.parseSlots }()
@@ -62,7 +69,8 @@ func (l *Loader) LoadBlock(ctx context.Context, shards []plan.Shard) (*coded.Blo
 	return block, err
 }
 
-// addFields adds the cells of a run, which r has parsed, to its builder.
+// addFields adds the cells of a run, which r has parsed, to r.builder. It fails on a bad row that the manifest has not
+// quarantined.
 func (l *Loader) addFields(r *rowParser, run rowRun) error {
 	if err := run.checkRows(r.table.Rows); err != nil {
 		return err

@@ -12,17 +12,26 @@ import (
 	"parley/internal/plan"
 )
 
-// Whether weights are counts is detected from a sample of countsSampleRows rows. Data with more than maxDetectedRows
-// rows is only treated as counted if the job says so, since its repeated rows would be shuffled only within each shard.
-const countsSampleRows, maxDetectedRows = 1 << 18, expansion.GroupRows
+// This file decides, right after the scan, what the weights of the rows mean. They may be counts, so that a row stands
+// for that many equal observations, as after GROUP BY. Package expansion then repeats such rows
+// (docs/adr/0045-counts.md).
+
+const (
+	// countsSampleRows is the size of the sample in which rows are compared. It bounds the time and the memory of that.
+	countsSampleRows = 1 << 18
+	// maxDetectedRows is the most rows of data whose weights are taken for counts unless the job says so. In larger
+	// data, the repeated rows would be shuffled only within each shard.
+	maxDetectedRows = expansion.GroupRows
+)
 
 // indexNames are the usual names of a column that merely numbers the rows. It is ignored when rows are compared.
 var indexNames = []string{"", "id", "index", "unnamed: 0"}
 
-// DetectCounts decides whether the weights are frequencies, and sets Counted and WhyCounted in the manifest.
+// DetectCounts decides whether the weights are counts, and sets Counted and WhyCounted in the manifest. w is
+// data.weight. If that says that they are, a sampled weight that is no count is an Invalid error.
 func (s *ScanResult) DetectCounts(ctx context.Context, w *job.Weight) error {
 	m := s.Manifest
-	if w.Counts != nil && !*w.Counts || w.Map != nil {
+	if w.Counts != nil && !*w.Counts || w.Map != nil { // the job has ruled counts out
 		return nil
 	}
 	g, err := s.sampleGrouping(ctx, w.Column)
@@ -30,7 +39,8 @@ func (s *ScanResult) DetectCounts(ctx context.Context, w *job.Weight) error {
 	case err != nil:
 		return err
 	case w.AreCounts() && g.Invalid != "":
-		return param.Errorf(param.Invalid, "%s: the weight %s is no count (a whole number up to 1e12): correct it, or remove data.weight.counts", s.source.Path, g.Invalid)
+		return param.Errorf(param.Invalid, "%s: the weight %s is no count (a whole number up to 1e12): correct it, "+
+			"or remove data.weight.counts", s.source.Path, g.Invalid)
 	case w.AreCounts():
 		m.Counted = true
 	case g.Aggregated() && m.Rows <= maxDetectedRows:
@@ -43,8 +53,8 @@ func (s *ScanResult) DetectCounts(ctx context.Context, w *job.Weight) error {
 	return nil
 }
 
-// sampleGrouping reads a sample of the rows and groups those with equal features, to tell whether the data was aggregated, as
-// by GROUP BY. weight is the name of the weight column.
+// sampleGrouping reads a sample of the rows and groups those with equal features, to tell whether the data was
+// aggregated, as by GROUP BY. weight is the name of the weight column.
 func (s *ScanResult) sampleGrouping(ctx context.Context, weight string) (*datastats.Grouping, error) {
 	m := s.Manifest
 	want := s.schema.plan.Want()
@@ -65,7 +75,7 @@ func (s *ScanResult) sampleGrouping(ctx context.Context, weight string) (*datast
 				case !slices.Contains(indexNames, strings.ToLower(name)):
 					cells.Features = c.AppendText(cells.Features, row)
 				}
-				cells.Features = append(cells.Features, 0)
+				cells.Features = append(cells.Features, 0) // keeps the cells apart
 			}
 			g.Add(cells)
 		}

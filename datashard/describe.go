@@ -9,11 +9,16 @@ import (
 	"parley/internal/plan"
 )
 
+// This file runs the scan and all passes of the fit in one process, for commands and tests that have no cluster. A job
+// does the same steps with the coordinator and its trainers. The rows are read in units, which are fixed groups of
+// shards, and the datastats.Collector that merges their statistics is called the findings.
+
 // Describe scans and fits the dataset in this process, and returns the loader of the final manifest. The errors are
 // those of Scan, and *datastats.QualityError if the data violates data.quality.
 func (sc *Scanner) Describe(ctx context.Context) (*Loader, error) { return sc.DescribeAs(ctx, nil) }
 
-// DescribeAs is Describe for test data, whose rows are transformed like those of the training manifest.
+// DescribeAs is Describe for test data, whose rows are transformed like those of the training manifest like. If that is
+// nil, it is the same as Describe.
 func (sc *Scanner) DescribeAs(ctx context.Context, like *plan.Manifest) (*Loader, error) {
 	m, findings, err := sc.Findings(ctx, like)
 	switch {
@@ -30,8 +35,8 @@ func (sc *Scanner) DescribeAs(ctx context.Context, like *plan.Manifest) (*Loader
 	return sc.Loader(ctx, m, nil)
 }
 
-// Findings returns the manifest of a scan and the statistics of all rows, which are nil if no fit is needed. like is the
-// training manifest, or nil. If the rows show that columns must be parsed differently, they are read again.
+// Findings returns the manifest of a scan and the statistics of all rows, which are nil if no fit is needed. like is
+// the training manifest, or nil. If the rows show that columns must be parsed differently, they are read again.
 func (sc *Scanner) Findings(ctx context.Context, like *plan.Manifest) (*plan.Manifest, *datastats.Collector, error) {
 	scan, err := sc.Scan(ctx)
 	if err != nil {
@@ -50,11 +55,13 @@ func (sc *Scanner) Findings(ctx context.Context, like *plan.Manifest) (*plan.Man
 	if err != nil {
 		return m, findings, err
 	}
+	// If some columns turn out to have another notation, such as decimal commas, a second pass reads them that way.
 	if read, fits := findings.Readings(); !fits && m.Read == nil {
 		m.Read = read
 		m.Marked, m.CaseVariants = findings.NextPass()
 		findings, err = sc.fitAll(ctx, m)
 	}
+	// The statistics of training data may ask for further passes. AfterSurvey returns the manifest of the next one.
 	for like == nil && err == nil {
 		var next *plan.Manifest
 		if next, err = findings.AfterSurvey(m); next == nil {
@@ -66,6 +73,7 @@ func (sc *Scanner) Findings(ctx context.Context, like *plan.Manifest) (*plan.Man
 	return m, findings, err
 }
 
+// fitAll makes one pass over all units of a manifest, and returns their merged statistics.
 func (sc *Scanner) fitAll(ctx context.Context, m *plan.Manifest) (*datastats.Collector, error) {
 	f, err := sc.Fitter(ctx, m)
 	if err != nil {
@@ -75,12 +83,14 @@ func (sc *Scanner) fitAll(ctx context.Context, m *plan.Manifest) (*datastats.Col
 	if err != nil {
 		return nil, err
 	}
-	return findings, mergeUnits(ctx, m.FitUnits(), findings.Add, func(ctx context.Context, u plan.Unit) (*datastats.UnitStats, error) {
+	fit := func(ctx context.Context, u plan.Unit) (*datastats.UnitStats, error) {
 		return f.Fit(ctx, u, datastats.Limit(sc.source.Spec))
-	})
+	}
+	return findings, mergeUnits(ctx, m.FitUnits(), findings.Add, fit)
 }
 
-// findFolds searches for the boundaries of data.split, and returns the manifest with them.
+// findFolds searches for the boundaries of data.split, which may take several passes, and returns the manifest with
+// them.
 func (sc *Scanner) findFolds(ctx context.Context, m *plan.Manifest) (*plan.Manifest, error) {
 	search, err := datastats.NewFoldSearch(sc.source.Spec, m)
 	if err != nil {
@@ -102,7 +112,8 @@ func (sc *Scanner) findFolds(ctx context.Context, m *plan.Manifest) (*plan.Manif
 }
 
 // mergeUnits reads a number of units in parallel. It merges their results as they arrive, so that few are in memory.
-func mergeUnits[T any](ctx context.Context, units int, merge func(T) error, read func(context.Context, plan.Unit) (T, error)) error {
+func mergeUnits[T any](ctx context.Context, units int, merge func(T) error,
+	read func(context.Context, plan.Unit) (T, error)) error {
 	var merging sync.Mutex
 	return parallel.Try(ctx, units, func(ctx context.Context, i int) error {
 		result, err := read(ctx, plan.Unit{Number: i})

@@ -12,8 +12,13 @@ import (
 	"parley/internal/plan"
 )
 
+// This file divides the files of a listing into splits: the parts that one trainer can decode by itself, such as a
+// compressed file, a byte range of plain text, or some row groups of a Parquet file (docs/adr/0009-splits.md). The
+// division is a guess from the beginning of a file. If the scan proves it wrong, finalSplits undoes it.
+
 const (
-	// maxSplits bounds the splits that files are divided into: larger datasets have larger splits.
+	// maxSplits bounds the splits that files are divided into, and so the size of the manifest and the number of scans.
+	// Larger datasets have larger splits.
 	maxSplits = 1024
 	// A file is only divided if it has more than 1/dividedShare of the dataset's bytes, since it must first be opened
 	// to check that it can be divided.
@@ -30,6 +35,7 @@ func (l *Listing) Divide(ctx context.Context) (*plan.Manifest, error) {
 	size := max(l.sizes.Split, total/maxSplits)
 	parts := slices.Repeat([]int{1}, len(l.files))
 	byRows := make([]bool, len(l.files))
+	// Groups of documents, excerpts and files with a query file are always read as a whole.
 	var large []int
 	for i, f := range l.files {
 		if f.Stored > max(size, total/dividedShare) && f.Documents == nil && f.Runs == nil && f.Queries == nil {
@@ -38,6 +44,7 @@ func (l *Listing) Divide(ctx context.Context) (*plan.Manifest, error) {
 	}
 	err := parallel.Try(ctx, len(large), func(ctx context.Context, i int) error {
 		f := &l.files[large[i]]
+		// A file that is larger than the share of one decoder would keep the others waiting.
 		exceedsShare := f.Stored*int64(l.options.Decoders) > total
 		parts[large[i]], byRows[large[i]] = l.partsOf(ctx, f, int((f.Stored+size-1)/size), exceedsShare)
 		return nil
@@ -61,7 +68,8 @@ func (l *Listing) WorthSharing() bool {
 	if l.source.Labels != "" { // a file of labels is read as a whole
 		return false
 	}
-	return l.StoredBytes() >= smallBytes || slices.ContainsFunc(l.files, func(f location.File) bool { return f.Stored == 0 && !f.Empty })
+	hasUnknownSize := func(f location.File) bool { return f.Stored == 0 && !f.Empty }
+	return l.StoredBytes() >= smallBytes || slices.ContainsFunc(l.files, hasUnknownSize)
 }
 
 // partsOf returns into how many of the wanted parts a file can be divided. One that cannot be opened has a single part:
@@ -93,18 +101,18 @@ func (l *Listing) partsOf(ctx context.Context, p *location.File, wanted int,
 	return wanted, false
 }
 
-// finalSplits merges the splits of each file that must be rescanned as a whole, and returns the resulting list of splits.
-// headerOf returns the header that a split's scan found, or nil if it failed. A file is merged if one of its splits
-// failed, or if its csv separator differs from that of the first file, with which it is then read.
+// finalSplits merges the splits of each file that must be rescanned as a whole, and returns the resulting list of
+// splits. headerOf returns the header that a split's scan found, or nil if it failed. A file is merged if one of its
+// splits failed, or if its csv separator differs from that of the first file, with which it is then read.
 func (l *Listing) finalSplits(splits []plan.Split, headerOf func(plan.SplitID) *fileheader.Header) (all []plan.Split) {
-	var separator byte
+	var separator byte // of the first csv file that has one; 0 if the format fixes it
 	for _, s := range splits {
 		if h := headerOf(s.SplitID); h != nil && separator == 0 && l.format.DetectsSeparator() {
 			separator = h.Dialect.Comma
 		}
 	}
 	for len(splits) > 0 {
-		n := 1
+		n := 1 // the number of splits of the next file
 		for n < len(splits) && splits[n].File == splits[0].File {
 			n++
 		}
@@ -118,7 +126,9 @@ func (l *Listing) finalSplits(splits []plan.Split, headerOf func(plan.SplitID) *
 	return all
 }
 
-// mayNeedSeparator reports whether a csv file that failed may be readable with the separator of the files before it.
+// mayNeedSeparator reports whether a split of a csv file, whose opening has failed with err, may be readable with the
+// separator of the files before it.
 func (l *Listing) mayNeedSeparator(id plan.SplitID, err error) bool {
-	return l.format.DetectsSeparator() && id.File > 0 && id.Separator == 0 && errors.As(err, new(fileheader.InvalidError))
+	return l.format.DetectsSeparator() && id.File > 0 && id.Separator == 0 &&
+		errors.As(err, new(fileheader.InvalidError))
 }

@@ -14,19 +14,28 @@ import (
 	"parley/internal/rows/table"
 )
 
-// extentBytes bounds an extent, unless one segment is larger.
+// This file reads a range of rows, an extent, out of a decoded split. The trainer that has decoded a split is its
+// holder. The same code serves the holder's own reads, and the requests of other trainers.
+//
+// A decoded split has marks, which divide its data into segments with known rows and checksums. Whole segments are read
+// and verified, and then trimmed to the requested rows.
+
+// extentBytes bounds an extent, unless one segment is larger. It so bounds the buffer of a reader, and the size of a
+// reply to another trainer.
 const extentBytes = 4 << 20
 
-// ExtentRequest asks for the rows [From, To) of a split, counted from its first row.
+// ExtentRequest asks the holder of a split for the rows [From, To), as they are decoded. With ShardKey it asks for
+// parsed rows instead: see peerparse.go.
 type ExtentRequest struct {
-	Split    plan.SplitID
-	From, To int64
-	Line     int64 // as in plan.Split, for messages
+	Split plan.SplitID // has the rows
+	From  int64        // the first row, counted from the first of the split
+	To    int64        // the row after the last
+	Line  int64        // the lines of the file between its header and the split, for messages
 
 	// ShardKey, unless empty, asks for the parsed rows of Shard instead, if the holder has the same cache key for them.
 	// The Extent then has only Data, which is the shard's cache file. It is empty if the holder declines.
 	ShardKey string
-	Shard    param.ShardID
+	Shard    param.ShardID // is used only with ShardKey
 	// Wanted, unless empty, asks for these rows of the run that begins with Shard. ShardKey is then its Loader.runKey.
 	Wanted batch.KeySet
 	// Runs, unless empty, asks for these short runs of a sample instead. ShardKey is then the runKey of the first.
@@ -37,11 +46,11 @@ type ExtentRequest struct {
 // end before the last requested one.
 type Extent struct {
 	Data   []byte // whole lines of text, or blocks of typed rows
-	Rows   int64
+	Rows   int64  // how many of the requested rows Data has
 	Skip   int64  // how many rows of the blocks precede the requested ones
 	Line   int64  // of the first row in its file, from 1
 	Offset int64  // of text in its decompressed file
-	Digest uint64 // as in plan.Split
+	Digest uint64 // identifies the rows of the whole split, as in plan.Split
 }
 
 // PeerFunc gets rows from another trainer, preferably from the holder of their split. It returns nil if
@@ -55,20 +64,25 @@ func (st *SplitStore) Extent(r ExtentRequest, buffer *[]byte) (*Extent, error) {
 		return nil, param.Errorf(param.NotOwner, "%s: the split is not decoded on this node", st.listing.source.Path)
 	}
 	e, err := st.readExtent(s, r, buffer)
+	// Typed blocks are sent whole, unless the request is for a small part of them.
 	if err != nil || s.Table == nil || e.Rows >= max(format.BlockRows, e.heldRows()/2) {
 		return e, err
 	}
-	return e, trimBlocks(e, rowRun{file: &st.listing.files[r.Split.File], data: e.Data, skip: e.Skip, rows: e.Rows, line: e.Line}, s.Header.Cells)
+	all := rowRun{file: &st.listing.files[r.Split.File], data: e.Data, skip: e.Skip, rows: e.Rows, line: e.Line}
+	return e, trimBlocks(e, all, s.Header.Cells)
 }
 
-// extent returns rows of a split of a manifest, from wherever it was decoded. They may be in *buffer.
-func (st *SplitStore) extent(ctx context.Context, split plan.Split, from, to int64, buffer *[]byte) (e *Extent, err error) {
+// extent returns the rows [from, to) of a split of a manifest, or the first of them. It asks the holder, unless this
+// process has decoded the split. If that gives no valid rows, it decodes the split itself. The rows may be in *buffer.
+func (st *SplitStore) extent(ctx context.Context, split plan.Split, from, to int64,
+	buffer *[]byte) (e *Extent, err error) {
 	r := ExtentRequest{Split: split.SplitID, From: from, To: to, Line: split.Line}
 	if split.Holder != "" && st.listing.options.Peers != nil && !st.Decoded(split.SplitID) {
 		if e, err = st.listing.options.Peers(ctx, split.Holder, r, buffer); err != nil {
 			return nil, err
 		}
 	}
+	// Rows from another trainer are used only if it has found the same split as the scan did.
 	if e != nil && e.Digest == split.Digest && 0 < e.Rows && e.Rows <= to-from && e.Skip >= 0 {
 		return e, nil
 	}
@@ -77,7 +91,9 @@ func (st *SplitStore) extent(ctx context.Context, split plan.Split, from, to int
 		return nil, err
 	}
 	if s == nil || s.Digest != split.Digest {
-		return nil, param.Errorf(param.Corrupt, "%s: the file has changed since it was scanned, or differs between nodes: give all nodes the same files, do not modify them while a job reads them, and restart the job", st.listing.files[split.File].Path)
+		return nil, param.Errorf(param.Corrupt, "%s: the file has changed since it was scanned, or differs between "+
+			"nodes: give all nodes the same files, do not modify them while a job reads them, and restart the job",
+			st.listing.files[split.File].Path)
 	}
 	e, err = st.readExtent(s, r, buffer)
 	if err != nil && s.Data.Cached {
@@ -90,27 +106,31 @@ func (st *SplitStore) extent(ctx context.Context, split plan.Split, from, to int
 // readExtent reads the segments that hold the requested rows, and checks that they are what was scanned.
 func (st *SplitStore) readExtent(s *rowindex.DecodedSplit, r ExtentRequest, buffer *[]byte) (*Extent, error) {
 	if r.From < 0 || r.From >= r.To || r.To > s.Scan.Rows {
-		return nil, param.Errorf(param.Invalid, "%s: the split has %d rows, and not the rows from %d to %d", s.Data.Path, s.Scan.Rows, r.From, r.To)
+		return nil, param.Errorf(param.Invalid, "%s: the split has %d rows, and not the rows from %d to %d",
+			s.Data.Path, s.Scan.Rows, r.From, r.To)
 	}
+	// Take the segments from the one that has the first row up to the one that has the last, or as many as fit.
 	first := sort.Search(len(s.Marks), func(i int) bool { return s.Marks[i].Row > r.From }) - 1
 	end := first + 1
 	for s.Marks[end].Row < r.To && s.Marks[end+1].Offset-s.Marks[first].Offset <= extentBytes {
 		end++
 	}
 	marks := s.Marks[first : end+1]
-	lines := s.Header.Lines + r.Line
+	lines := s.Header.Lines + r.Line // those of the file before the split
 	data, err := s.Data.View(buffer, marks[0].Offset, s.Marks[end].Offset)
 	if err != nil {
 		return nil, err
 	}
 	for i, m := range marks[:len(marks)-1] {
 		if crc32.Checksum(segmentBytes(data, marks, i), rowhash.Castagnoli) != m.CRC {
-			return nil, param.Errorf(param.Corrupt, "%s:%d: the file has changed since it was scanned, in the %d rows from here on: do not modify it while a job reads it, and restart the job", s.Data.Path, lines+m.Line, marks[i+1].Row-m.Row)
+			return nil, param.Errorf(param.Corrupt, "%s:%d: the file has changed since it was scanned, in the %d "+
+				"rows from here on: do not modify it while a job reads it, and restart the job", s.Data.Path,
+				lines+m.Line, marks[i+1].Row-m.Row)
 		}
 	}
 	e := &Extent{Data: data, Rows: min(r.To, s.Marks[end].Row) - r.From, Skip: r.From - marks[0].Row,
 		Line: lines + marks[0].Line, Offset: marks[0].Offset, Digest: s.Digest}
-	if s.Table != nil {
+	if s.Table != nil { // blocks cannot be cut without decoding them, and the line of a typed row is its number
 		e.Line += e.Skip
 		e.Offset = 0
 		return e, nil
@@ -127,6 +147,7 @@ func segmentBytes(data []byte, marks []rowindex.Mark, i int) []byte {
 func (st *SplitStore) trimText(s *rowindex.DecodedSplit, e *Extent, marks []rowindex.Mark) error {
 	data := e.Data
 	var c *rowindex.Chunk
+	// locate finds a row of segment i: its offset in data, and the lines of the segment before it.
 	locate := func(i int, row int64) (offset, line int64, ok bool) {
 		if c == nil {
 			c = st.decoder.TextScanner().NewChunk(s)
@@ -137,7 +158,7 @@ func (st *SplitStore) trimText(s *rowindex.DecodedSplit, e *Extent, marks []rowi
 		}
 		return marks[i].Offset - marks[0].Offset + int64(at.Starts[row]), int64(at.Lines[row]) - 1, true
 	}
-	last := len(marks) - 2
+	last := len(marks) - 2 // the last segment, since the last mark is its end
 	to := marks[0].Row + e.Skip + e.Rows
 	begin := int64(0)
 	end := int64(len(data))
@@ -150,7 +171,8 @@ func (st *SplitStore) trimText(s *rowindex.DecodedSplit, e *Extent, marks []rowi
 		begin, lines, ok = locate(0, e.Skip)
 	}
 	if !ok {
-		return param.Errorf(param.Corrupt, "%s:%d: the rows from here on are not those that were scanned", s.Data.Path, e.Line)
+		return param.Errorf(param.Corrupt, "%s:%d: the rows from here on are not those that were scanned", s.Data.Path,
+			e.Line)
 	}
 	e.Data = data[begin:end]
 	e.Skip = 0
@@ -164,6 +186,7 @@ func (st *SplitStore) trimText(s *rowindex.DecodedSplit, e *Extent, marks []rowi
 func trimBlocks(e *Extent, all rowRun, columns int) error {
 	var b table.Batch
 	want := table.FirstColumns(columns)
+	// Twice the share of the requested rows leaves room for the dictionaries that a part of a block keeps.
 	e.Data = make([]byte, 0, min(int64(len(all.data)), int64(len(all.data))/e.heldRows()*2*all.rows))
 	e.Skip = 0
 	return eachBlock(all, func(run rowRun) error {

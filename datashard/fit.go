@@ -16,13 +16,17 @@ import (
 	"parley/internal/rows/batch"
 )
 
+// This file has the step between scanning and training: reading all rows to fit the preprocessing, such as categories
+// and means (docs/adr/0010-scan-and-fit.md). The rows are read in units, which are fixed groups of shards. A trainer
+// calls a Fitter through a FitPass, and Scanner.Describe calls it directly.
+
 // Fitter computes the statistics that turn the manifest of a scan into the final one. Its units may be read by any
 // process and in any order; internal/feature/datastats merges their results.
 type Fitter struct {
-	loader    *Loader
-	plan      *fitting.Plan
-	cacheKey  string    // the hash of all that the statistics depend on; empty if they are not cached
-	spareFits sync.Pool // of *fitting.Fit, which are encoded, and whose memory can be reused
+	loader    *Loader       // reads the rows; it has no transform yet
+	plan      *fitting.Plan // says which columns are read, and which statistics each needs
+	cacheKey  string        // the hash of all that the statistics depend on; empty if they are not cached
+	spareFits sync.Pool     // of *fitting.Fit that have been encoded, and whose memory can be reused
 }
 
 // Fitter returns a fitter for the manifest of a scan. The errors are those of Scanner.Loader.
@@ -55,9 +59,15 @@ const maxCachedStatistics = 64 << 20
 // for hundreds of numeric columns, whose statistics take as long to create and send as to compute. The total size is
 // bounded, since a dictionary can be as large as the data. With data.split, each unit needs its own statistics.
 func (f *Fitter) MergedUnits() int {
-	const mostUnits, mostBytes, mostCategories = 16, 128 << 20, 1 << 20
+	// These limits trade fewer results to merge against the memory of one result, and the work that a failure loses.
+	const (
+		mostUnits      = 16
+		mostBytes      = 128 << 20 // of text, if values recur
+		mostCategories = 1 << 20   // cells that are not numeric, each of which may be a new category
+	)
 	m := f.loader.manifest
-	var others, fitting int64 // the columns that the files do not declare numeric, and the units within the bound
+	var others int64 // the columns that the files do not declare numeric
+	var units int64  // that are within the limits
 	for _, kind := range m.Kinds {
 		if kind != string(cell.AsNumber) {
 			others++
@@ -66,19 +76,22 @@ func (f *Fitter) MergedUnits() int {
 	switch {
 	case m.Folds != nil:
 	case f.loader.source.Spec.ValuesRecur():
-		fitting = mostBytes * int64(m.FitUnits()) / max(1, f.loader.TextBytes())
-	case int64(len(m.Kinds)) > 100*max(1, others):
-		fitting = mostCategories * int64(m.FitUnits()) / max(1, m.Rows*others)
+		units = mostBytes * int64(m.FitUnits()) / max(1, f.loader.TextBytes())
+	case int64(len(m.Kinds)) > 100*max(1, others): // over a hundred columns for each that is not numeric
+		units = mostCategories * int64(m.FitUnits()) / max(1, m.Rows*others)
 	}
-	return int(min(max(1, fitting), mostUnits))
+	return int(min(max(1, units), mostUnits))
 }
 
-// fitEncoded returns the merged and encoded statistics of some units, and up to limit bad rows of each. Those of Parquet
-// and Arrow files are cached, unless there are bad rows. detach selects datastats.UnitStats.EncodeDetached.
-func (f *Fitter) fitEncoded(ctx context.Context, units []int, limit int64, detach bool) (encoded []byte, bad []plan.BadRow, err error) {
+// fitEncoded returns the merged and encoded statistics of some units, and up to limit bad rows of each. Those of
+// Parquet and Arrow files are cached, unless there are bad rows. detach encodes the categories so that FitPass can cut
+// them off: see datastats.UnitStats.EncodeDetached.
+func (f *Fitter) fitEncoded(ctx context.Context, units []int, limit int64,
+	detach bool) (encoded []byte, bad []plan.BadRow, err error) {
 	var keep func([]byte)
 	if f.cacheKey != "" {
-		key, _ := cachekey.Of([]any{f.cacheKey, units, limit, detach, fitting.PartitionLayout}) // these types always marshal
+		// These types always marshal.
+		key, _ := cachekey.Of([]any{f.cacheKey, units, limit, detach, fitting.PartitionLayout})
 		encoded, keep = f.loader.options.recall(key, time.Time{})
 	}
 	if encoded != nil {
@@ -94,6 +107,7 @@ func (f *Fitter) fitEncoded(ctx context.Context, units []int, limit int64, detac
 		encoded, err = part.Encode()
 	}
 	f.spareFits.Put(part.Fit)
+	// Cache the result only if those of all units, at this size, would stay within maxCachedStatistics.
 	small := len(encoded)*f.loader.manifest.FitUnits() <= maxCachedStatistics*len(units)
 	if err == nil && keep != nil && len(part.Bad) == 0 && small {
 		keep(encoded)
@@ -101,6 +115,7 @@ func (f *Fitter) fitEncoded(ctx context.Context, units []int, limit int64, detac
 	return encoded, part.Bad, err
 }
 
+// fitMerged returns the merged statistics of some units, and up to limit bad rows of each.
 func (f *Fitter) fitMerged(ctx context.Context, units []int, limit int64) (sum *datastats.UnitStats, err error) {
 	for _, number := range units {
 		// Large dictionaries are faster to fill for each unit, and then to merge. Other statistics are added in place.
@@ -143,21 +158,22 @@ func (f *Fitter) addUnit(ctx context.Context, part *datastats.UnitStats, unit pl
 		return nil
 	}
 	add := func(r *rowParser, run rowRun) { part.Fit.Add(&r.table, r.batchOrigin(run)) }
-	var split *foldFit
+	var folds *foldFit
 	if f.loader.manifest.Folds != nil {
-		split = f.newFoldFit(unit, part)
-		add = split.add
+		folds = f.newFoldFit(unit, part)
+		add = folds.add
 	}
 	step := f.loader.shardsPerRead(len(shards))
 	before := len(part.Bad)
 	for some := range slices.Chunk(shards, step) {
 		var bad []plan.BadRow
 		var err error
+		// So many more bad rows of this unit may be described.
 		room := max(0, limit-int64(len(part.Bad)-before))
 		if f.loader.schema.format.Sparse {
 			bad, err = f.fitBlock(ctx, int(some[0].ID)/step, part.Fit)
-			if err == nil && split != nil {
-				err = split.addSparse(ctx, some, bad)
+			if err == nil && folds != nil {
+				err = folds.addSparse(ctx, some, bad)
 			}
 		} else {
 			bad, err = f.fitCells(ctx, some, add, room)
@@ -167,14 +183,14 @@ func (f *Fitter) addUnit(ctx context.Context, part *datastats.UnitStats, unit pl
 		}
 		part.Bad = append(part.Bad, bad[:min(int64(len(bad)), room)]...)
 	}
-	if split != nil {
-		split.finish(shards)
+	if folds != nil {
+		folds.finish(shards)
 	}
 	return nil
 }
 
-// fitBlock parses a block of a sparse format. It caches the rows if they need no transform and are not for other
-// trainers.
+// fitBlock parses cache block n of a sparse format, adds its rows to fit, and returns the bad ones. It caches the rows
+// if they need no transform and are not for other trainers.
 func (f *Fitter) fitBlock(ctx context.Context, n int, fit *fitting.Fit) ([]plan.BadRow, error) {
 	block, bad, err := f.loader.parseBlock(ctx, f.loader.blockShards(n), fit, new(batch.CSR))
 	if err == nil && !f.loader.schema.plan.NeedsFit() && !f.loader.distributed {
@@ -185,8 +201,10 @@ func (f *Fitter) fitBlock(ctx context.Context, n int, fit *fitting.Fit) ([]plan.
 	return bad, err
 }
 
-// fitCells parses consecutive shards of a format with columns, and describes up to limit bad rows.
-func (f *Fitter) fitCells(ctx context.Context, shards []plan.Shard, add func(*rowParser, rowRun), limit int64) (bad []plan.BadRow, err error) {
+// fitCells parses consecutive shards of a format with columns, and calls add with each run of rows, whose cells are
+// then in the parser's table. It describes up to limit bad rows.
+func (f *Fitter) fitCells(ctx context.Context, shards []plan.Shard,
+	add func(*rowParser, rowRun), limit int64) (bad []plan.BadRow, err error) {
 	err = f.loader.eachCells(ctx, shards, f.plan.Want(), func(r *rowParser, run rowRun) error {
 		add(r, run)
 		for _, b := range r.table.Bad[:min(int64(len(r.table.Bad)), limit-int64(len(bad)))] {

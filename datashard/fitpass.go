@@ -12,30 +12,38 @@ import (
 	"parley/internal/plan"
 )
 
+// This file lets trainers merge large sets of categories among themselves, so that these need not pass through the
+// coordinator. The categories that some units have are divided into partitions. One trainer merges each partition, and
+// fetches its pieces from all the others. node/agent is the caller, and does the fetching.
+
 // FitPass is a trainer's part in one pass of fitting the features. If the data is large, it holds the categories of the
 // units that it has read, until the trainers that merge them have fetched their partitions
 // (docs/adr/0010-scan-and-fit.md). It is safe for concurrent use.
 type FitPass struct {
-	Train, Test *Fitter // Test is nil if the job has no test data
+	Train *Fitter // reads the training data
+	Test  *Fitter // reads the test data; nil if the job has none
 
-	maxBadRows int64          // of the bad rows that a unit describes
-	spooler    *spool.Spooler // nil if the categories are sent with the other statistics
+	maxBadRows int64          // how many bad rows each unit describes
+	spooler    *spool.Spooler // holds the categories; nil if they are sent with the other statistics
 	held       sync.Map       // of *heldCategories, by heldKey
-	holdLocks  sync.Map       // of *sync.Mutex, by heldKey, which is locked while Hold reads the units
+	holdLocks  sync.Map       // of *sync.Mutex, by heldKey; one is locked while Hold reads its units
 }
 
 // heldCategories are the partitions of some units, one after the other.
 type heldCategories struct {
-	file   *rawfile.File
-	bounds []int64 // partition i is the bytes from bounds[i] up to bounds[i+1]
+	file   *rawfile.File // has the encoded partitions, in memory or on disk
+	bounds []int64       // partition i is the bytes from bounds[i] up to bounds[i+1]
 }
 
 // maxHeldMemory is how many bytes of categories a FitPass keeps in memory at most. The rest goes to a temporary file.
+// Categories can be as large as the data, and each partition is read only about once.
 const maxHeldMemory = 128 << 20
 
-// Up to maxCentralRows rows, the coordinator merges the categories faster than the trainers would exchange them.
-// For terms, that also holds up to maxCentralTextBytes bytes.
-const maxCentralRows, maxCentralTextBytes = 1 << 16, 32 << 20
+// Up to these sizes, the coordinator merges the categories faster than the trainers would exchange them.
+const (
+	maxCentralRows      = 1 << 16  // for any categories
+	maxCentralTextBytes = 32 << 20 // for the terms of text, however many rows have them
+)
 
 // NewFitPass returns a pass whose units describe up to limit bad rows each.
 func NewFitPass(train, test *Fitter, limit int64) *FitPass {
@@ -48,9 +56,11 @@ func NewFitPass(train, test *Fitter, limit int64) *FitPass {
 	return p
 }
 
+// heldKey returns the key of some units in the maps of a FitPass.
 func heldKey(s datastats.CategorySource) string { return fmt.Sprint(s.Test, s.Units) }
 
-// Fit reads the units of a source, and returns what datastats.Collector.Decode takes.
+// Fit reads the units that s names, and returns their bad rows and what datastats.Collector.Decode takes. If the pass
+// holds categories, they stay here for Partition, and are not in the result.
 func (p *FitPass) Fit(ctx context.Context, s datastats.CategorySource) (encoded []byte, bad []plan.BadRow, err error) {
 	f := p.Train
 	if s.Test {
@@ -77,7 +87,7 @@ func (p *FitPass) Fit(ctx context.Context, s datastats.CategorySource) (encoded 
 		bounds = append(bounds, out.Size)
 	}
 	if _, twice := p.held.LoadOrStore(heldKey(s), &heldCategories{out.Finish(), bounds}); twice {
-		out.Discard()
+		out.Discard() // the units were read before, with the same result
 	}
 	return encoded, bad, nil
 }
@@ -98,7 +108,8 @@ func (p *FitPass) Partition(s datastats.CategorySource, number int, buffer *[]by
 	found, _ := p.held.Load(heldKey(s))
 	h, _ := found.(*heldCategories)
 	if h == nil || number < 0 || number+1 >= len(h.bounds) {
-		return nil, param.Errorf(param.NotOwner, "partition %d of the categories of the units %v is not on this node", number, s.Units)
+		return nil, param.Errorf(param.NotOwner, "partition %d of the categories of the units %v is not on this node",
+			number, s.Units)
 	}
 	return h.file.View(buffer, h.bounds[number], h.bounds[number+1])
 }

@@ -13,11 +13,19 @@ import (
 	"parley/internal/rows/batch"
 )
 
+// This file applies data.split, which divides the rows by the values of some columns, such as a time or a group
+// (docs/adr/0038-splits-by-key.md). It has nothing to do with the splits of files. Each row has a key, made of these
+// values, and the key decides its fold: a number that is below plan.FoldHeldOut for training rows.
+//
+// The work has three stages. CountKeys serves the search for the boundaries between folds, foldFit fits the features to
+// the training rows, and withFolds gives the folds to the rows that are loaded.
+
 // CountKeys reads the column of data.split in one unit, and returns its encoded counts for the current pass of the
 // datastats.FoldSearch that made the manifest.
 func (f *Fitter) CountKeys(ctx context.Context, unit plan.Unit) ([]byte, error) {
 	if f.loader.manifest.Folds == nil {
-		return nil, param.Errorf(param.Invalid, "%s: unit %d: the manifest has no split", f.loader.source.Path, unit.Number)
+		return nil, param.Errorf(param.Invalid, "%s: unit %d: the manifest has no split", f.loader.source.Path,
+			unit.Number)
 	}
 	var all []uint64
 	keys := datastats.NewSplitKeys(&f.loader.source.Spec, f.loader.manifest.Folds)
@@ -36,7 +44,8 @@ func (f *Fitter) CountKeys(ctx context.Context, unit plan.Unit) ([]byte, error) 
 
 // eachKeys reads the data.split columns of consecutive shards into keys, one run of rows at a time. After each run it
 // calls each with the position of the run's first row.
-func (l *Loader) eachKeys(ctx context.Context, shards []plan.Shard, keys *datastats.SplitKeys, each func(r *rowParser, first int64)) error {
+func (l *Loader) eachKeys(ctx context.Context, shards []plan.Shard, keys *datastats.SplitKeys,
+	each func(r *rowParser, first int64)) error {
 	columns := l.schema.splitColumns()
 	want := slices.Compact(slices.Sorted(slices.Values(columns))) // parsers take the columns in the data's order
 	for i := range columns {
@@ -52,12 +61,13 @@ func (l *Loader) eachKeys(ctx context.Context, shards []plan.Shard, keys *datast
 // foldFit collects the statistics of one unit when data.split is set: it assigns each row to its fold, and tells the
 // fit which rows are training rows.
 type foldFit struct {
-	fitter *Fitter
-	part   *datastats.UnitStats
-	keys   *datastats.SplitKeys
-	folds  []uint8 // the fold of each row added so far; 0 for bad rows
+	fitter *Fitter              // whose unit this is
+	part   *datastats.UnitStats // the statistics that the rows are added to
+	keys   *datastats.SplitKeys // reads the keys of a run of rows
+	folds  []uint8              // the fold of each row added so far; 0 for bad rows
 }
 
+// newFoldFit returns a foldFit that adds the rows of a unit to part.
 func (f *Fitter) newFoldFit(unit plan.Unit, part *datastats.UnitStats) *foldFit {
 	part.Split = &datastats.SplitStats{Unit: unit.Number}
 	return &foldFit{fitter: f, part: part, keys: datastats.NewSplitKeys(&f.loader.source.Spec, f.loader.manifest.Folds)}
@@ -95,6 +105,7 @@ func (s *foldFit) finish(shards []plan.Shard) {
 	}
 }
 
+// appendFolds appends the fold of each key. first is the position in the dataset of the first key's row.
 func appendFolds(dst []uint8, f *plan.Folds, keys []uint64, first int64) []uint8 {
 	for i, key := range keys {
 		dst = append(dst, f.Of(key, first+int64(i)))
@@ -108,8 +119,8 @@ const foldCacheRows = 64 << 20
 
 // foldCache keeps the folds of the shards that were loaded first.
 type foldCache struct {
-	shards sync.Map // from param.ShardID to []uint8
-	rows   atomic.Int64
+	shards sync.Map     // from param.ShardID to []uint8
+	rows   atomic.Int64 // how many rows have been offered to the cache, including those beyond foldCacheRows
 }
 
 // withFolds returns the rows of a shard with their folds, if the manifest has a split.
@@ -132,11 +143,14 @@ func (l *Loader) withFolds(ctx context.Context, id param.ShardID, rows *batch.CS
 	return &with, nil
 }
 
+// readFolds returns the fold of each of some consecutive rows, without the cache. It ignores s.ID.
 func (l *Loader) readFolds(ctx context.Context, s plan.Shard) ([]uint8, error) {
 	f := l.manifest.Folds
 	folds := make([]uint8, 0, s.Rows)
 	keys := datastats.NewSplitKeys(&l.source.Spec, f)
-	err := l.eachKeys(ctx, []plan.Shard{s}, keys, func(_ *rowParser, first int64) { folds = appendFolds(folds, f, keys.Keys, first) })
+	err := l.eachKeys(ctx, []plan.Shard{s}, keys, func(_ *rowParser, first int64) {
+		folds = appendFolds(folds, f, keys.Keys, first)
+	})
 	return folds, err
 }
 

@@ -29,24 +29,28 @@ import (
 	"parley/internal/storage/partition"
 )
 
+// This file has the first step of reading a dataset: finding its files and their format. Every node lists the dataset
+// for itself, and checkFiles makes sure that they agree. Packages location and laketable resolve the path.
+
 // Listing holds the files of a source and their format. It is immutable. NewScanner takes ownership of its files.
 type Listing struct {
-	source     *Source // with the detected format
-	policy     *columnuse.Policy
-	access     *objectstore.Access
-	options    Options
-	sizes      rawfile.Limits
-	format     *format.Spec // the format of the files, before decoding
-	files      []location.File
-	skipped    []param.Warning // about skipped subdirectories and files
-	keyNames   []string        // the selected partition keys
-	outerKeys  []string        // the keys in the path above those: see findOuterKeys
-	partitions partitionSet
-	lake       *laketable.Table   // nil unless the source is a Delta or Iceberg table
-	where      *condition.Untyped // Source.Where, or nil if no row of plain files has to be tested
-	excerpt    *excerpt.Plan      // nil unless only some runs of the rows are read
+	source     *Source             // a copy of the caller's, with the detected format
+	policy     *columnuse.Policy   // decides how the source's columns are read
+	access     *objectstore.Access // opens files and URLs, as options allows
+	options    Options             // with their defaults
+	sizes      rawfile.Limits      // rawfile.DefaultLimits, except in tests
+	format     *format.Spec        // the format of the files, before decoding
+	files      []location.File     // in the order of their rows; there is at least one
+	skipped    []param.Warning     // about skipped subdirectories and files
+	keyNames   []string            // the selected keys of key=value directories, which become columns
+	outerKeys  []string            // the keys in the path above those: see findOuterKeys
+	partitions partitionSet        // describes the key=value directories that are read
+	lake       *laketable.Table    // nil unless the source is a Delta or Iceberg table
+	where      *condition.Untyped  // Source.Where; nil if no row of plain files has to be tested
+	excerpt    *excerpt.Plan       // nil unless only some runs of the rows are read
 }
 
+// newListing returns a listing of a source that has no files yet. It rejects an unknown format.
 func newListing(source Source, options Options) (*Listing, error) {
 	if format.Named(source.Format) == nil && source.Format != "" {
 		return nil, param.Errorf(param.Invalid, "%s: unknown format %s: the formats are %s",
@@ -54,6 +58,8 @@ func newListing(source Source, options Options) (*Listing, error) {
 	}
 	l := &Listing{options: options.withDefaults(), sizes: rawfile.DefaultLimits}
 	l.access = l.options.access()
+	// Only an interrupted job of an earlier release does not match columns by name in any case, to find the rows that
+	// it has begun with.
 	matchesNames := source.Fitted != nil || source.Spec.Stream || source.Spec.Rules.Has(compat.ColumnsByName)
 	l.source = &source
 	l.policy = columnuse.NewPolicy(source.request(), matchesNames)
@@ -65,7 +71,7 @@ func (l *Listing) headerReader() *fileheader.Reader {
 	return &fileheader.Reader{Policy: l.policy, Stored: l.format, Sizes: &l.sizes}
 }
 
-// decoder.Config describes the files to the decoder that opens them.
+// decoderConfig describes the files to the decoder that opens them.
 func (l *Listing) decoderConfig(spooler *spool.Spooler) decoder.Config {
 	cache, _ := l.options.Blocks.(decoder.FileCache) // not every cache keeps whole files
 	return decoder.Config{
@@ -96,7 +102,8 @@ func List(ctx context.Context, source Source, options Options) (*Listing, error)
 		return nil, err
 	}
 	selected := source.Partitions()
-	if source.Format == job.Documents || source.Format == "" && location.HoldsDocuments(l.access, source.Path, selected) {
+	if source.Format == job.Documents ||
+		source.Format == "" && location.HoldsDocuments(l.access, source.Path, selected) {
 		return l, l.listDocuments(ctx)
 	}
 	found, err := location.Find(ctx, source.Path, selected, l.access)
@@ -126,29 +133,33 @@ func List(ctx context.Context, source Source, options Options) (*Listing, error)
 	return l, nil
 }
 
-// findFormatAndKeys finds the format, the partition keys and the files of a table.
+// findFormatAndKeys completes a listing whose path is resolved: it sets the format, the row filter and the partition
+// keys. folder is nil for plain files. For a Delta or Iceberg table it is the root, and the files are then found here
+// too.
 func (l *Listing) findFormatAndKeys(ctx context.Context, folder *laketable.Root) (err error) {
 	s := l.source
 	if err := s.checkVersion(folder != nil); err != nil {
 		return err
 	}
+	// LightGBM keeps the group sizes of x.libsvm in x.libsvm.query, which must not be taken for data.
 	var queryFiles map[string]location.File
 	if s.Format == "" || s.Format == "libsvm" {
 		l.files, queryFiles = location.TakeQueryFiles(l.files)
 		defer func() { location.Close(slices.Collect(maps.Values(queryFiles))) }()
 	}
+	namesFormat := func(f location.File) bool { return job.FormatOf(f.Path) != "" }
 	switch {
 	case folder != nil:
 		s.Format = "parquet"
 		l.files, err = l.openLake(ctx, folder)
-	case s.Format == "", s.FormatByName && slices.ContainsFunc(l.files, func(f location.File) bool { return job.FormatOf(f.Path) != "" }):
+	case s.Format == "", s.FormatByName && slices.ContainsFunc(l.files, namesFormat):
 		s.Format, err = location.DetectFormat(ctx, s.Path, l.files, l.access)
 	}
 	if err != nil {
 		return err
 	}
 	l.format = format.Named(s.Format)
-	if s.Where != "" && folder == nil {
+	if s.Where != "" && folder == nil { // a table applies the condition itself
 		if l.where, err = rowfilter.Parse(s.Path, s.Where, l.format); err != nil {
 			return err
 		}
@@ -163,12 +174,13 @@ func (l *Listing) findFormatAndKeys(ctx context.Context, folder *laketable.Root)
 	return nil
 }
 
-// selectKeys drops the partition keys that are not selected.
+// selectKeys drops the partition keys that Source.Select leaves out. Each file keeps them in AllKeys, since a condition
+// may still test them.
 func (l *Listing) selectKeys() {
 	for i := range l.files {
 		p := &l.files[i]
 		p.AllKeys, p.AllValues = p.Keys, p.Values
-		if len(p.Partition.Keys) > len(p.Keys) {
+		if len(p.Partition.Keys) > len(p.Keys) { // a glob may pass through directories that give no columns
 			p.AllKeys, p.AllValues = p.Partition.Keys, p.Partition.Values
 		}
 		var keys, values []string
@@ -182,10 +194,12 @@ func (l *Listing) selectKeys() {
 	l.keyNames = l.files[0].Keys
 }
 
-// checkFiles checks that this node sees the files of some splits of a listing or a manifest.
+// checkFiles checks that this node sees the files of some splits as the node did that made m, which is a manifest or
+// the result of Divide. It compares their number, base names and sizes, since nodes may mount them at different paths.
 func (l *Listing) checkFiles(m *plan.Manifest, splits []plan.Split) error {
 	if len(m.Files) != len(l.files) {
-		return param.Errorf(param.Corrupt, "%s: there are %d files, but %d where it was scanned: give all nodes the same files", l.source.Path, len(l.files), len(m.Files))
+		return param.Errorf(param.Corrupt, "%s: there are %d files, but %d where it was scanned: give all "+
+			"nodes the same files", l.source.Path, len(l.files), len(m.Files))
 	}
 	for _, s := range splits {
 		if !s.Valid(len(m.Files)) || s.Rows < 0 {
@@ -272,12 +286,13 @@ func FormatOf(ctx context.Context, path string, selected *partition.Selector, op
 // Selection is the files of a dataset that the caller has chosen, such as a segment of a stream. It has
 // either objects or a table.
 type Selection struct {
-	// Objects are read in this order. The key=value directories in their names after Root are partition
-	// keys. The dataset closes them.
+	// Objects are read in this order. The dataset closes them.
 	Objects []objectstore.Object
-	Root    string
-	// Table has some data files of the table in Directory.
-	Table     *lake.Table
+	// Root is the common prefix of their names. The key=value directories after it are partition keys.
+	Root string
+	// Table has some data files of a Delta or Iceberg table. It is nil if there are Objects.
+	Table *lake.Table
+	// Directory holds the files of that table.
 	Directory lake.Directory
 }
 
@@ -287,7 +302,9 @@ func ListSelection(ctx context.Context, source Source, options Options, files Se
 	if err != nil {
 		return nil, err
 	}
-	l.files = buffer.Map(files.Objects, func(o objectstore.Object) location.File { return location.OfObject(o, files.Root) })
+	l.files = buffer.Map(files.Objects, func(o objectstore.Object) location.File {
+		return location.OfObject(o, files.Root)
+	})
 	if err := l.prepareSelection(ctx, files); err != nil {
 		location.Close(l.files)
 		return nil, err
@@ -295,6 +312,7 @@ func ListSelection(ctx context.Context, source Source, options Options, files Se
 	return l, nil
 }
 
+// prepareSelection completes the listing of a selection, whose objects are in l.files already.
 func (l *Listing) prepareSelection(ctx context.Context, files Selection) (err error) {
 	if files.Table != nil {
 		l.source.Format = "parquet"

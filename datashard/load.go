@@ -16,6 +16,12 @@ import (
 	"parley/internal/rows/batch"
 )
 
+// This file loads the rows that workers train on, as sparse rows of features. Shards are parsed and cached in blocks of
+// l.shardsPerBlock. A block is looked for in the memory cache, then in the disk cache, and only then parsed.
+//
+// A bad row is one that cannot be parsed. Those that the fit has found and the job tolerates are quarantined: the
+// manifest lists them, and they are loaded as empty rows. Any other bad row is an error.
+
 // Load returns the rows of a shard. They are shared, must not be changed, and stay valid after eviction from the cache.
 // Quarantined rows are present, without values. If spare is not nil, uncached rows may be put there, and are valid
 // until it is used again.
@@ -42,14 +48,16 @@ func (l *Loader) LoadRun(ctx context.Context, run plan.Shard, spare *batch.RowBu
 	return withoutOutliers(rows, l.manifest), err
 }
 
+// load is Load without the folds and without the removal of outliers, which the caches do not hold.
 func (l *Loader) load(ctx context.Context, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error) {
 	if err := l.checkTransform(); err != nil {
 		return nil, err
 	}
 	if int64(id) >= int64(len(l.manifest.Shards)) {
-		return nil, param.Errorf(param.Invalid, "%s: load data shard %d: there are %d", l.source.Path, id, len(l.manifest.Shards))
+		return nil, param.Errorf(param.Invalid, "%s: load data shard %d: there are %d", l.source.Path, id,
+			len(l.manifest.Shards))
 	}
-	n := int(id) / l.shardsPerBlock
+	n := int(id) / l.shardsPerBlock // the block of the shard
 	if l.bypassCache && l.shardsPerBlock == 1 && spare != nil {
 		return l.loadBlock(ctx, n, spare, true)
 	}
@@ -68,12 +76,14 @@ func (l *Loader) load(ctx context.Context, id param.ShardID, spare *batch.RowBuf
 // checkTransform rejects data with columns for a model that has no transform.
 func (l *Loader) checkTransform() error {
 	if l.transform == nil && !l.schema.format.Sparse {
-		return param.Errorf(param.Invalid, "%s: is %s, but the model was trained on sparse rows and has no transform for it: use the format of the training data", l.source.Path, l.schema.format.Name)
+		return param.Errorf(param.Invalid, "%s: is %s, but the model was trained on sparse rows and has no transform "+
+			"for it: use the format of the training data", l.source.Path, l.schema.format.Name)
 	}
 	return nil
 }
 
-// sliceRows returns rows of a block. Only the offsets are copied.
+// sliceRows returns some consecutive rows of a block; first counts from the block's first row. Only the offsets are
+// copied.
 func sliceRows(block *batch.CSR, first, rows int) *batch.CSR {
 	from, to := block.Offsets[first], block.Offsets[first+rows]
 	s := &batch.CSR{FirstRow: block.FirstRow + int64(first), Labels: block.Labels[first : first+rows : first+rows],
@@ -100,21 +110,24 @@ const maxBlockBytes = 8 << 30
 
 // cachedBlock returns a block from the memory cache, into which it loads it if necessary.
 func (l *Loader) cachedBlock(ctx context.Context, n int) (*batch.CSR, error) {
-	return l.memoryCache.Get(ctx, n, func() (*batch.CSR, error) { return l.loadBlock(ctx, n, new(batch.RowBuffer), true) })
+	return l.memoryCache.Get(ctx, n, func() (*batch.CSR, error) {
+		return l.loadBlock(ctx, n, new(batch.RowBuffer), true)
+	})
 }
 
 // loadBlock reads a block into dst from the disk cache. On a miss it parses the block, and caches it if keep is set.
 func (l *Loader) loadBlock(ctx context.Context, n int, dst *batch.RowBuffer, keep bool) (*batch.CSR, error) {
 	first, rows := rowSpan(l.blockShards(n))
-	setAside := l.manifest.BadIn(first, rows)
+	quarantined := l.manifest.BadIn(first, rows)
 	if l.diskCache != nil {
-		if block, err := l.diskCache.Get(l.blockCacheKey(setAside), uint64(n), first, rows, dst); err == nil && block != nil {
+		block, err := l.diskCache.Get(l.blockCacheKey(quarantined), uint64(n), first, rows, dst)
+		if err == nil && block != nil {
 			return block, nil // cache errors count as misses
 		}
 	}
 	block, err := l.parseValid(ctx, l.blockShards(n), &dst.Rows)
 	if err == nil && keep {
-		l.keepBlock(n, block, setAside)
+		l.keepBlock(n, block, quarantined)
 	}
 	return block, err
 }
@@ -139,7 +152,8 @@ func (l *Loader) keepBlock(n int, block *batch.CSR, bad []int64) {
 
 // parseBlock parses consecutive shards into model rows, in the memory of dst, and describes the bad
 // ones. fit, if not nil, sees the rows before features are made of them.
-func (l *Loader) parseBlock(ctx context.Context, shards []plan.Shard, fit *fitting.Fit, dst *batch.CSR) (*batch.CSR, []plan.BadRow, error) {
+func (l *Loader) parseBlock(ctx context.Context, shards []plan.Shard, fit *fitting.Fit,
+	dst *batch.CSR) (*batch.CSR, []plan.BadRow, error) {
 	r := l.parsers.Get().(*rowParser)
 	defer l.parsers.Put(r)
 	block := dst
@@ -153,7 +167,8 @@ func (l *Loader) parseBlock(ctx context.Context, shards []plan.Shard, fit *fitti
 	err := l.locator.eachRun(ctx, first, rows, &r.buffer, func(run rowRun) (err error) {
 		size += int64(len(run.data))
 		if size > maxBlockBytes {
-			return param.Errorf(param.Invalid, "%s:%d: the data shard with this row has more than the limit of %d bytes", run.file.Path, run.line, int64(maxBlockBytes))
+			return param.Errorf(param.Invalid, "%s:%d: the data shard with this row has more than the limit "+
+				"of %d bytes", run.file.Path, run.line, int64(maxBlockBytes))
 		}
 		all, err = r.appendRun(block, all, run, fit)
 		return err
@@ -168,7 +183,8 @@ func (l *Loader) parseBlock(ctx context.Context, shards []plan.Shard, fit *fitti
 	return dst, all, nil
 }
 
-// withoutOutliers replaces the values that plan.Manifest.Absurd reports by 0, in a copy of the rows.
+// withoutOutliers returns the rows with 0 in place of each value whose magnitude is at least plan.AbsurdValue, if the
+// manifest says that the data has such values. It changes a copy, since the rows may be cached.
 func withoutOutliers(rows *batch.CSR, m *plan.Manifest) *batch.CSR {
 	if m == nil || m.Absurd() == "" {
 		return rows
@@ -201,10 +217,17 @@ func (l *Loader) ParseAhead(ctx context.Context, shards []plan.Shard, maxBytes i
 		return
 	}
 	var bytes atomic.Int64
+	// Each core takes consecutive blocks. The large estimate of the work makes Do use all the cores.
 	parallel.Do(cores, math.MaxInt32, func(core int) {
-		for i := core * blocks / cores; i < (core+1)*blocks/cores && ctx.Err() == nil && !stop.Load() && bytes.Load() < maxBytes; i++ {
+		for i := core * blocks / cores; i < (core+1)*blocks/cores; i++ {
+			if ctx.Err() != nil || stop.Load() || bytes.Load() >= maxBytes {
+				return
+			}
+
 			n := int(shards[i*l.shardsPerBlock].ID) / l.shardsPerBlock
+
 			block, err := l.cachedBlock(ctx, n)
+
 			if err != nil {
 				return
 			}
@@ -219,7 +242,8 @@ func (l *Loader) LoadAll(ctx context.Context) iter.Seq2[*batch.CSR, error] {
 	return l.loadEach(ctx, l.manifest.Shards)
 }
 
-// Expand reads all rows, whose weights are counts, and plans how they are repeated. It returns nil if all counts are 0.
+// Expand reads all rows, whose weights are counts, and plans how they are repeated: see package expansion. It returns
+// nil if all counts are 0.
 func (l *Loader) Expand(ctx context.Context) (*plan.Expansion, error) {
 	return expansion.Plan(ctx, l, l.source.Spec.Holdout, l.source.Spec.Fold)
 }

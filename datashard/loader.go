@@ -18,31 +18,38 @@ import (
 	"parley/internal/plan"
 )
 
-// Loader reads the rows of a dataset as one manifest describes them. It is valid until its Scanner is closed.
+// This file creates the Loader, the last of the package's steps, and checks that its manifest fits the files. Other
+// files have its ways of reading: load.go for training, batchreader.go for trained models, and sample.go for samples.
+//
+// The transform is the fitted preprocessing, which turns raw rows into features. The manifest of a scan has none yet,
+// and sparse rows may never need one.
+
+// Loader reads the rows of a dataset as one manifest describes them. It is safe for concurrent use, and valid until its
+// Scanner is closed.
 type Loader struct {
-	source   *Source
-	options  *Options
-	schema   *Schema
-	manifest *plan.Manifest
-	*DecodedTransform
-	locator *rowLocator
-	parsers sync.Pool // of *rowParser
-	// parseSlots is a semaphore with a slot for each core. It bounds the parsers, and so their memory, when many shards of
-	// a sample are requested at once.
+	source            *Source        // that of the scanner
+	options           *Options       // those of the listing
+	schema            *Schema        // the columns of the files
+	manifest          *plan.Manifest // says which rows each shard has; it never changes
+	*DecodedTransform                // that of the manifest; never nil
+	locator           *rowLocator    // fetches rows by their position
+	parsers           sync.Pool      // of *rowParser, bound to the transform
+	// parseSlots is a semaphore with a slot for each core. It bounds the parsers, and so their memory, when many shards
+	// of a sample are requested at once.
 	parseSlots chan struct{}
 
-	// Parsed rows are cached in blocks of consecutive shards.
+	// memoryCache has parsed rows by the number of their block, which is some consecutive shards: see blocks.go.
 	memoryCache    *rowcache.Cache
-	diskCache      BlockCache // or nil
-	folds          *foldCache
-	contentKey     string // the hash of all that the blocks depend on
-	shardsPerBlock int
-	bypassCache    bool // only a small fraction of the blocks would fit into the cache
-	distributed    bool // the rows are divided among several trainers
+	diskCache      BlockCache // has the same blocks; nil for none
+	folds          *foldCache // has the folds of loaded shards under data.split
+	contentKey     string     // the hash of all that the blocks depend on
+	shardsPerBlock int        // a power of two
+	bypassCache    bool       // the memory cache would not pay, as when few of the blocks fit into it
+	distributed    bool       // the rows are divided among several trainers
 }
 
-// Loader returns a loader for a manifest, which another process may have made of the same data. The manifest must not be
-// changed afterwards. t is its decoded transform; if t is nil, m.Transform is decoded.
+// Loader returns a loader for a manifest, which another process may have made of the same data. The manifest must not
+// be changed afterwards. t is its decoded transform; if t is nil, m.Transform is decoded.
 //
 // The error is Corrupt if the number, sizes or columns of the files differ from the manifest's, and Invalid if the
 // manifest is malformed. The content of the files is checked when it is read.
@@ -60,9 +67,17 @@ func (sc *Scanner) Loader(ctx context.Context, m *plan.Manifest, t *DecodedTrans
 	if err != nil {
 		return nil, err
 	}
-	l := &Loader{source: sc.source, options: &sc.listing.options, schema: sc.schema,
-		manifest: m, DecodedTransform: t, locator: locator, diskCache: sc.listing.options.Blocks, folds: new(foldCache),
-		parseSlots: make(chan struct{}, runtime.GOMAXPROCS(0))}
+	l := &Loader{
+		source:           sc.source,
+		options:          &sc.listing.options,
+		schema:           sc.schema,
+		manifest:         m,
+		DecodedTransform: t,
+		locator:          locator,
+		parseSlots:       make(chan struct{}, runtime.GOMAXPROCS(0)),
+		diskCache:        sc.listing.options.Blocks,
+		folds:            new(foldCache),
+	}
 	if err := l.bindParsers(); err != nil {
 		return nil, err
 	}
@@ -72,7 +87,8 @@ func (sc *Scanner) Loader(ctx context.Context, m *plan.Manifest, t *DecodedTrans
 	return l, nil
 }
 
-// checkManifest checks that a manifest describes the files that this process sees.
+// checkManifest checks that a manifest describes the files that this process sees. A scanner that has no schema yet
+// takes it from the manifest.
 func (sc *Scanner) checkManifest(ctx context.Context, m *plan.Manifest) error {
 	if err := sc.listing.checkFiles(m, m.Splits); err != nil {
 		return err
@@ -84,11 +100,13 @@ func (sc *Scanner) checkManifest(ctx context.Context, m *plan.Manifest) error {
 	}
 	for i, l := range sc.schema.layouts {
 		if l.CRC != m.Files[i].HeaderCRC32C {
-			return param.Errorf(param.Corrupt, "%s: the header differs from that on the node where it was scanned: give all nodes the same files", sc.listing.files[i].Path)
+			return param.Errorf(param.Corrupt, "%s: the header differs from that on the node where it was scanned: "+
+				"give all nodes the same files", sc.listing.files[i].Path)
 		}
 	}
 	if !slices.Equal(m.Names, sc.schema.names) {
-		return param.Errorf(param.Corrupt, "%s: the columns are %s, but %s where it was scanned: give all nodes the same files", sc.source.Path, columnuse.NameList(sc.schema.names), columnuse.NameList(m.Names))
+		return param.Errorf(param.Corrupt, "%s: the columns are %s, but %s where it was scanned: give all "+
+			"nodes the same files", sc.source.Path, columnuse.NameList(sc.schema.names), columnuse.NameList(m.Names))
 	}
 	return sc.schema.checkManifest(m)
 }
@@ -102,7 +120,8 @@ func (s *Schema) checkManifest(m *plan.Manifest) error {
 		}
 		first += shard.Rows
 	}
-	if m.Folds != nil && (s.source.Spec.Split == nil || m.Folds.Column != s.source.Spec.Split.Column() || slices.Contains(s.splitColumns(), -1)) {
+	if m.Folds != nil && (s.source.Spec.Split == nil || m.Folds.Column != s.source.Spec.Split.Column() ||
+		slices.Contains(s.splitColumns(), -1)) {
 		return param.Errorf(param.Invalid, "%s: the manifest is split by another column than the job", s.source.Path)
 	}
 	return nil
@@ -111,8 +130,12 @@ func (s *Schema) checkManifest(m *plan.Manifest) error {
 // bindParsers checks the transform against the columns, and sets up the pool of parsers.
 func (l *Loader) bindParsers() error {
 	if l.transform != nil && l.transform.TakesSparse() != l.schema.format.Sparse {
-		kinds := map[bool]string{true: "of sparse features (such as libsvm and uci-bow)", false: "with columns or documents (such as csv, jsonl and text)"}
-		return param.Errorf(param.Invalid, "%s: format %s: the features were fitted to rows %s: give data of that kind", l.source.Path, l.source.Format, kinds[!l.schema.format.Sparse])
+		fitted := "with columns or documents (such as csv, jsonl and text)"
+		if l.transform.TakesSparse() {
+			fitted = "of sparse features (such as libsvm and uci-bow)"
+		}
+		return param.Errorf(param.Invalid, "%s: format %s: the features were fitted to rows %s: give data of that kind",
+			l.source.Path, l.source.Format, fitted)
 	}
 	r := l.schema.newRowParser(l.manifest)
 	if err := r.bind(l.transform); err != nil {
@@ -154,7 +177,7 @@ func (l *Loader) ContentKey() string { return l.contentKey }
 // megabytes to hold, so datasets may share one. It is immutable.
 type DecodedTransform struct {
 	transform *feature.Transform // nil if rows are used unchanged
-	digest    xxh3.Uint128       // of its JSON
+	digest    xxh3.Uint128       // the hash of its JSON, for cache keys
 	isLarge   bool               // its JSON has at least plan.LargeTransform bytes
 }
 
@@ -179,18 +202,18 @@ func DecodeTransform(m *plan.Manifest) (*DecodedTransform, error) {
 	return &DecodedTransform{t, digest.Sum128(), m.HasLargeTransform()}, err
 }
 
-// IsTime reports whether a column is derived from a datetime.
-func (l *Loader) IsTime(column uint32) (time bool) {
-	if t := l.transform; t != nil {
-		_, time = t.Layout().FeatureAt(column)
+// IsTime reports whether a column of the model is derived from a datetime.
+func (t *DecodedTransform) IsTime(column uint32) (time bool) {
+	if t.transform != nil {
+		_, time = t.transform.Layout().FeatureAt(column)
 	}
 	return time
 }
 
 // TextColumns returns the names of the table's text columns, and a function that maps a column of the model to the
 // index of the text column that its term comes from, or to -1. It returns no columns if terms are hashed.
-func (l *Loader) TextColumns() (names []string, of func(column uint32) int) {
-	return l.transform.Layout().TextColumns()
+func (t *DecodedTransform) TextColumns() (names []string, of func(column uint32) int) {
+	return t.transform.Layout().TextColumns()
 }
 
 // FeatureName returns what the feature of a column is called in messages.

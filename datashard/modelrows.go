@@ -16,8 +16,14 @@ import (
 	"parley/internal/rows/table"
 )
 
-// appendRun appends the model rows of a run to block, and the descriptions of its bad rows to bad.
-func (r *rowParser) appendRun(block *batch.CSR, bad []plan.BadRow, run rowRun, fit *fitting.Fit) ([]plan.BadRow, error) {
+// This file has the second half of a rowParser's work: turning a run of rows into model rows, which are sparse rows of
+// features with their labels. Loader and BatchReader call appendRun. Formats with columns are parsed to cells first,
+// and then transformed. Sparse formats are parsed straight to rows, and changed in place.
+
+// appendRun appends the model rows of a run to block, and the descriptions of its bad rows to bad. fit, if not nil,
+// collects the statistics of sparse rows before they are transformed.
+func (r *rowParser) appendRun(block *batch.CSR, bad []plan.BadRow, run rowRun,
+	fit *fitting.Fit) ([]plan.BadRow, error) {
 	before := block.Rows()
 	appendRows := r.appendModelRows
 	if r.schema.source.Spec.Group != "" {
@@ -72,15 +78,18 @@ func (r *rowParser) sparseRows(rows *batch.CSR, run rowRun, fit *fitting.Fit) {
 	}
 }
 
-// batchOrigin says where the rows of a run are.
+// batchOrigin tells the fit where the rows of the run that was parsed last are, for its messages.
 func (r *rowParser) batchOrigin(run rowRun) fitting.BatchOrigin {
-	return fitting.BatchOrigin{Row: run.first, File: run.fileIndex, Line: func(i int) int64 { return run.line + int64(r.offsets.Lines[i]) - 1 }}
+	return fitting.BatchOrigin{Row: run.first, File: run.fileIndex,
+		Line: func(i int) int64 { return run.line + int64(r.offsets.Lines[i]) - 1 }}
 }
 
-// noGroup is the key of a row without a value in the column of data.group.
+// noGroup is the key of a row without a value in the column of data.group. Other keys are hashes of 64 bits, which
+// practically never are 0.
 const noGroup = 0
 
-// appendGroupedRows is appendModelRows for data with data.group. It also appends to block.Groups.
+// appendGroupedRows is appendModelRows for ranking, where data.group names the column of each row's query. It also
+// appends to block.Groups, and fails on a row that has no group or no valid grade, unless that is bad anyway.
 func (r *rowParser) appendGroupedRows(block *batch.CSR, run rowRun, fit *fitting.Fit) error {
 	before := block.Rows()
 	groups, err := r.appendGroups(block.Groups, run) // comes first, since callers use the cells that were parsed last
@@ -95,12 +104,15 @@ func (r *rowParser) appendGroupedRows(block *batch.CSR, run rowRun, fit *fitting
 		reason := ""
 		switch {
 		case groups[before+i] == noGroup:
-			reason = fmt.Sprintf("%s is missing, but ranking needs the group of every row: add it, or leave such rows out", r.schema.source.Spec.Group)
+			reason = fmt.Sprintf("%s is missing, but ranking needs the group of every row: add it, or "+
+				"leave such rows out", r.schema.source.Spec.Group)
 		case !(0 <= label && label <= metric.MaxGrade):
-			reason = fmt.Sprintf("the label is no relevance grade from 0 to %d, which ranking needs: convert the labels to grades, such as 0 to 4", metric.MaxGrade)
+			reason = fmt.Sprintf("the label is no relevance grade from 0 to %d, which ranking needs: convert the "+
+				"labels to grades, such as 0 to 4", metric.MaxGrade)
 		}
 		if reason != "" && !r.bad.Has(i) {
-			return param.Errorf(param.Invalid, "%s", badRowMessage(run.badRow(&r.offsets, table.BadRow{Row: i, Reason: reason})))
+			bad := run.badRow(&r.offsets, table.BadRow{Row: i, Reason: reason})
+			return param.Errorf(param.Invalid, "%s", badRowMessage(bad))
 		}
 	}
 	return nil
@@ -111,7 +123,8 @@ func (r *rowParser) appendGroups(dst []uint64, run rowRun) ([]uint64, error) {
 	spec := &r.schema.source.Spec
 	at := r.schema.columnIndex(spec.Group)
 	if at < 0 {
-		return nil, param.Errorf(param.Invalid, "%s: has no column %s, which is data.group: add it", run.file.Path, table.Quote(spec.Group))
+		return nil, param.Errorf(param.Invalid, "%s: has no column %s, which is data.group: add it", run.file.Path,
+			table.Quote(spec.Group))
 	}
 	if err := r.parseCells(run, []int{at}); err != nil {
 		return nil, err

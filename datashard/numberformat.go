@@ -13,6 +13,10 @@ import (
 	"parley/internal/rows/table"
 )
 
+// This file finds out, right after the scan, how a csv file writes its numbers: 1.042 may be about one, or over a
+// thousand. For training it sets the locale, from which the fit infers each column's notation. For a trained model it
+// adapts the transform to the new file.
+
 // NumberFormatWarning is the code of the manifest's warning that numbers are not written as in a model's training data.
 const NumberFormatWarning = "number_format"
 
@@ -30,8 +34,8 @@ func (s *ScanResult) detectLocale(ctx context.Context) error {
 	return s.DetectLocale(ctx)
 }
 
-// DetectLocale sets the manifest's Locale from the first rows of a csv or tsv file. It looks at all columns, so that a
-// column means the same whichever others a job uses.
+// DetectLocale sets the manifest's Locale, which says whether decimal points or commas prevail, from the first rows of
+// a csv or tsv file. It looks at all columns, so that a column means the same whichever others a job uses.
 func (s *ScanResult) DetectLocale(ctx context.Context) error {
 	if !s.isDelimited() {
 		return nil

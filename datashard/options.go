@@ -9,6 +9,9 @@ import (
 	"parley/internal/storage/permit"
 )
 
+// This file has what a dataset needs of the process that reads it: memory, caches, and ways to reach URLs and other
+// trainers. The node or the command provides these. None of them changes the rows; what does is in Source.
+
 // Options limit the memory of a dataset, and connect it to caches and URLs. The zero
 // value is usable.
 type Options struct {
@@ -43,7 +46,8 @@ type Options struct {
 	Recalled func()
 }
 
-// BlockCache is a cache of parsed rows that outlives the dataset.
+// BlockCache is a cache of parsed rows and of short texts, such as scans, that outlives the dataset. shardcache.Cache
+// implements it.
 type BlockCache interface {
 	// Get returns the rows of a block, or nil on a miss. It may use the memory of dst.
 	Get(key string, block uint64, firstRow, rows int64, dst *batch.RowBuffer) (*batch.CSR, error)
@@ -54,17 +58,19 @@ type BlockCache interface {
 	Recall(key string, changed time.Time) (text []byte, keep func(text []byte))
 }
 
+// The defaults suit a command on a laptop: small datasets never touch the disk, and large ones leave most memory free.
 const (
-	defaultMemoryLimit = 64 << 20
-	defaultCacheBytes  = 256 << 20
+	defaultMemoryLimit = 64 << 20  // of Options.MemoryLimit
+	defaultCacheBytes  = 256 << 20 // of Options.CacheBytes, without a cache on disk
 )
 
+// withDefaults returns the options with the defaults in place of zero values. Progress is then never nil.
 func (o Options) withDefaults() Options {
 	o.MemoryLimit = cmp.Or(o.MemoryLimit, defaultMemoryLimit)
 	if o.CacheBytes == 0 {
 		o.CacheBytes = defaultCacheBytes
 		if o.Blocks != nil {
-			o.CacheBytes /= 8
+			o.CacheBytes /= 8 // rows come from the disk cache nearly as fast
 		}
 	}
 	if o.Progress == nil {
@@ -78,7 +84,7 @@ func (o *Options) access() *objectstore.Access {
 	return &objectstore.Access{Remote: o.Remote, Uploads: o.Uploads, Permit: o.Permit, Cache: o.Blocks}
 }
 
-// recall is BlockCache.Recall of o.Blocks.
+// recall calls Recall of o.Blocks, which must not be nil, and reports a hit to o.Recalled.
 func (o *Options) recall(key string, changed time.Time) (text []byte, keep func(text []byte)) {
 	if text, keep = o.Blocks.Recall(key, changed); text != nil && o.Recalled != nil {
 		o.Recalled()

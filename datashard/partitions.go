@@ -16,11 +16,15 @@ import (
 	"parley/internal/storage/partition"
 )
 
+// This file has the part of List that deals with partitions: directories named key=value, such as dt=2026-03-14. Their
+// keys become columns, and Source.Where and Source.LastPartitions select among them. internal/storage/partition has the
+// rules. Here they are applied to the listed files, and the result is described for the manifest.
+
 // partitionSet describes the partitions that a listing has. The zero value is for data without any.
 type partitionSet struct {
-	window   *plan.Window
-	pin      string          // as in plan.Manifest
-	warnings []param.Warning // of gaps
+	window   *plan.Window    // the first and the last partition that are read, and their number
+	pin      string          // identifies the chosen files, so that Source.Pin can choose them again
+	warnings []param.Warning // about partitions that are missing within the window
 }
 
 // Window returns the range of the partitions that are read, or nil if the data is not partitioned.
@@ -42,7 +46,8 @@ func describePartitions(path string, c partition.Choice, gaps []partition.Path) 
 }
 
 // warnOfEmptyPartitions warns of the partitions that take a place among last_partitions, although their files have no
-// rows. An empty export leaves such a file, with only a header or a schema. The listing cannot tell, since it opens none.
+// rows. An empty export leaves such a file, with only a header or a schema. The listing cannot tell, since it opens
+// none.
 func (l *Listing) warnOfEmptyPartitions(m *plan.Manifest) []param.Warning {
 	window := l.Window()
 	if l.source.LastPartitions == 0 || window == nil || m.Filtered > 0 { // the condition may have left out their rows
@@ -58,9 +63,9 @@ func (l *Listing) warnOfEmptyPartitions(m *plan.Manifest) []param.Warning {
 	if len(empty) == 0 {
 		return nil
 	}
-	return []param.Warning{param.Warningf("missing_partitions", "%s: the files of %s have no rows, but count among the "+
-		"partitions %s: check the job that writes them, or exclude these with where",
-		l.source.Path, partition.Abbreviate(empty), window)}
+	return []param.Warning{param.Warningf("missing_partitions", "%s: the files of %s have no rows, but count among "+
+		"the partitions %s: check the job that writes them, or exclude these with where", l.source.Path,
+		partition.Abbreviate(empty), window)}
 }
 
 // choosePartitions drops the files that are not selected, which the listing of directories may have left.
@@ -95,12 +100,14 @@ func (l *Listing) choosePartitions(selector *partition.Selector) error {
 func (l *Listing) partitionsMatch() bool {
 	selector := l.source.Partitions()
 	return !slices.ContainsFunc(l.files, func(f location.File) bool {
-		return len(columnuse.Without(l.where.Names, f.Partition.Keys)) > 0 || selector.Outlook(f.Partition) != condition.AllRows
+		return len(columnuse.Without(l.where.Names, f.Partition.Keys)) > 0 ||
+			selector.Outlook(f.Partition) != condition.AllRows
 	})
 }
 
 // findOuterKeys finds the key=value directories above the dataset's own partitions, such as dt in the path
-// lake/dt=2026-03-14. They stand in for columns that are needed, and that the files lack: see Schema.neededOuterKeys.
+// lake/dt=2026-03-14. They stand in for columns that are needed, and that the files lack: see
+// columnuse.Policy.NeededOuterKeys.
 func (l *Listing) findOuterKeys() {
 	workingDir, _ := filepath.Abs(".") // if it is unknown, only the path itself counts
 	for i := range l.files {
@@ -112,8 +119,10 @@ func (l *Listing) findOuterKeys() {
 		f.Whole = partition.PathOf(name)
 		if i == 0 {
 			l.outerKeys = slices.Compact(slices.Sorted(slices.Values(columnuse.Without(f.Whole.Keys, f.Keys))))
+			// Only the keys that all files have count.
 			l.outerKeys = slices.DeleteFunc(l.outerKeys, func(key string) bool { return !l.policy.Selects(key) })
 		}
+		// Only the keys that all files have count.
 		l.outerKeys = slices.DeleteFunc(l.outerKeys, func(k string) bool { return !slices.Contains(f.Whole.Keys, k) })
 	}
 }

@@ -13,10 +13,18 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// One trainer reads the sample while the others have nothing to do. With large dictionaries, most of its time would go
-// into extracting features. So it asks the holders of the rows to do that, and they cache the result for training.
+// This file lets a trainer ask the holder of a split, which is the trainer that has decoded it, for parsed rows instead
+// of raw ones. It has both the asking and the answering side. There are two uses:
+//
+//   - The sample. One trainer reads it while the others have nothing to do. With large dictionaries, most of its time
+//     would go into extracting features. So the holders do that, and cache the result for training.
+//   - The shuffle (package shuffle), in which each trainer wants only some rows of every run of shards.
+//
+// A request names a key, the hash of all that the parsed rows depend on. A holder with another key declines, and the
+// asking trainer then parses the rows itself. So no failure here changes a result.
 
-// parsesOnPeers reports whether the holders are asked to parse a sample. They only get a large transform early enough.
+// parsesOnPeers reports whether the holders are asked to parse a sample. That needs a large transform, since only such
+// a one is sent to the other trainers before the sample is read.
 func (l *Loader) parsesOnPeers() bool { return l.distributed && l.isLarge && l.options.Peers != nil }
 
 // replyBuffers are buffers for the replies of holders.
@@ -38,12 +46,13 @@ func (l *Loader) parseOnPeer(ctx context.Context, s plan.Shard, dst *batch.RowBu
 	return shardcache.Decode(dst, e.Data, r.ShardKey, uint64(s.ID), s.FirstRow, s.Rows), nil
 }
 
-// shardKey returns the hash of all that the parsed rows of a shard depend on.
+// shardKey returns the hash of all that the parsed rows of a shard depend on, including its quarantined rows.
 func (l *Loader) shardKey(s plan.Shard) string {
 	return l.blockCacheKey(l.manifest.BadIn(s.FirstRow, s.Rows))
 }
 
-// Extent answers another trainer's request for rows of a split that this process has decoded. They may be in *buffer.
+// Extent answers another trainer's request for raw or parsed rows of a split that this process has decoded. They may be
+// in *buffer. It declines a request for parsed rows with an empty Extent.
 func (sc *Scanner) Extent(ctx context.Context, r ExtentRequest, buffer *[]byte) (*Extent, error) {
 	if r.ShardKey != "" {
 		return cmp.Or(sc.parseForPeer(ctx, r, buffer), new(Extent)), nil
@@ -51,9 +60,9 @@ func (sc *Scanner) Extent(ctx context.Context, r ExtentRequest, buffer *[]byte) 
 	return sc.splits.Extent(r, buffer)
 }
 
-// parseForPeer returns the parsed rows of a shard, or some of the run that begins with it. It returns nil if the latest
-// loader would not parse them as the key says, if they are too large for a reply, or after an error, which the other
-// trainer then finds and reports itself.
+// parseForPeer returns the parsed rows that a request asks for: a shard, the wanted rows of the run that begins with
+// it, or some short runs. It returns nil if the latest loader would not parse them as the key says, if they are too
+// large for a reply, or after an error, which the other trainer then finds and reports itself.
 func (sc *Scanner) parseForPeer(ctx context.Context, r ExtentRequest, buffer *[]byte) *Extent {
 	id := r.Shard
 	key := r.ShardKey
@@ -81,36 +90,42 @@ func (sc *Scanner) parseForPeer(ctx context.Context, r ExtentRequest, buffer *[]
 	return &Extent{Data: *buffer}
 }
 
-// EachRun calls add concurrently and in any order with each run of the dataset, without the row caches. Rows that are
-// not wanted may be left out or empty, as in batch.CSR.Select.
+// EachRun is a trainer's part in the shuffle. It calls add concurrently and in any order with each run of consecutive
+// shards of the dataset, without the row caches. Rows that are not wanted may be left out or empty, as in
+// batch.CSR.Select.
 func (l *Loader) EachRun(ctx context.Context, wanted batch.KeySet, add func(batch.Selection)) error {
 	trainer := shuffle.Trainer{Address: l.options.Address, HasPeers: l.distributed}
-	return trainer.EachRun(ctx, l.manifest.Shards, func(ctx context.Context, run plan.Shard, spare *batch.RowBuffer) error {
+	load := func(ctx context.Context, run plan.Shard, spare *batch.RowBuffer) error {
 		rows, err := l.loadSelection(ctx, run, wanted, spare)
 		if err == nil {
 			add(rows)
 		}
 		return err
-	})
+	}
+	return trainer.EachRun(ctx, l.manifest.Shards, load)
 }
 
-// shuffle.Run returns a run with what encoding it takes.
+// keyedRun returns some consecutive rows as a shuffle.Run, which can encode and decode them.
 func (l *Loader) keyedRun(run plan.Shard) shuffle.Run {
-	return shuffle.Run{Shard: run, Key: l.runKey(run), HasFolds: l.manifest.Folds != nil, HasGroups: l.source.Spec.Group != ""}
+	return shuffle.Run{Shard: run, Key: l.runKey(run), HasFolds: l.manifest.Folds != nil,
+		HasGroups: l.source.Spec.Group != ""}
 }
 
-// runKey returns the hash of all that a run's rows and folds depend on. It differs from the key of every shard.
+// runKey returns the hash of all that the parsed rows and the folds of some consecutive rows depend on. It differs from
+// the key of every shard.
 func (l *Loader) runKey(run plan.Shard) string {
 	var folds plan.Folds
 	if l.manifest.Folds != nil {
 		folds = *l.manifest.Folds
 		folds.Counts = nil // they are long, and follow from the rest
 	}
-	return panics.Must(cachekey.Of([]any{run.FirstRow, run.Rows, l.shardKey(run), l.manifest.Absurd(), folds, l.source.Spec.Group})) // all are valid JSON
+	parts := []any{run.FirstRow, run.Rows, l.shardKey(run), l.manifest.Absurd(), folds, l.source.Spec.Group}
+	return panics.Must(cachekey.Of(parts)) // all are valid JSON
 }
 
 // loadSelection returns the wanted rows of a run from its holder, or else all of them.
-func (l *Loader) loadSelection(ctx context.Context, run plan.Shard, wanted batch.KeySet, spare *batch.RowBuffer) (_ batch.Selection, err error) {
+func (l *Loader) loadSelection(ctx context.Context, run plan.Shard, wanted batch.KeySet,
+	spare *batch.RowBuffer) (_ batch.Selection, err error) {
 	if l.distributed && !wanted.All() && ctx.Err() == nil {
 		buffer := replyBuffers.Get().(*[]byte)
 		defer replyBuffers.Put(buffer)
@@ -140,11 +155,12 @@ func (l *Loader) serveSelection(ctx context.Context, r ExtentRequest, buffer *[]
 	if run.Key != r.ShardKey {
 		return nil
 	}
-	rows, ok := l.locator.store.shuffled.Select(run, r.Wanted, buffer, func(spare *batch.RowBuffer) (*batch.CSR, error) {
+	parse := func(spare *batch.RowBuffer) (*batch.CSR, error) {
 		l.parseSlots <- struct{}{}
 		defer func() { <-l.parseSlots }()
 		return l.LoadRun(ctx, run.Shard, spare)
-	})
+	}
+	rows, ok := l.locator.store.shuffled.Select(run, r.Wanted, buffer, parse)
 	if !ok {
 		return nil
 	}

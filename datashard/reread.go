@@ -10,11 +10,16 @@ import (
 	"parley/internal/param"
 )
 
+// This file reads the files of a running job a second time, with the preprocessing of another model. A job that
+// publishes versions needs that to measure the current version on the same rows as its new model.
+
 // Reread reads some files of a scanner again, as a trained model reads them. It takes the very files that the scanner
-// has listed, from number first to before number end, so files that have arrived since do not matter. Of the source
-// model it uses only what depends on the model: its features, and the columns to keep.
+// has listed, from number first to before number end, so files that have arrived since do not matter. The argument
+// model is the Source with which that model would read data. Only the fields that depend on the model are taken from
+// it: its features, and the columns to keep.
 //
-// All is read in this process. release frees the result, which must happen before the scanner is closed.
+// All is read in this process. release frees the result, which must happen before the scanner is closed. The error is
+// Corrupt if a local file has changed since it was listed.
 func (sc *Scanner) Reread(ctx context.Context, model Source, first, end int) (_ *Loader, release func(), err error) {
 	source := *sc.source
 	source.Spec = model.Spec
@@ -24,6 +29,7 @@ func (sc *Scanner) Reread(ctx context.Context, model Source, first, end int) (_ 
 	source.Keep = model.Keep
 	source.Evaluation = model.Evaluation
 	source.Unlabeled = model.Unlabeled
+	// The rows are read once and in this process, so the hints for training do not apply.
 	source.LocalHash = true
 	source.ReadOnce = false
 	source.ShortRuns = false
@@ -34,6 +40,7 @@ func (sc *Scanner) Reread(ctx context.Context, model Source, first, end int) (_ 
 	l.source = &source
 	// Names are matched as in the job, which must find the same rows again.
 	l.policy = columnuse.NewPolicy(source.request(), sc.listing.policy.MatchesNames)
+	// Without Blocks and Peers, nothing is cached on disk or fetched from other trainers.
 	o := &sc.listing.options
 	l.options = Options{TempDir: o.TempDir, Remote: o.Remote, Uploads: o.Uploads, Permit: o.Permit}.withDefaults()
 	l.access = l.options.access()
@@ -41,9 +48,10 @@ func (sc *Scanner) Reread(ctx context.Context, model Source, first, end int) (_ 
 	for i := range l.files {
 		f := &l.files[i]
 		if f.Stamp != (location.Stamp{}) && !f.IsUnchanged() {
-			return nil, nil, param.Errorf(param.Corrupt, "%s has changed while the job was running: run it again", f.Path)
+			return nil, nil, param.Errorf(param.Corrupt, "%s has changed while the job was running: run it again",
+				f.Path)
 		}
-		if f.AllKeys != nil {
+		if f.AllKeys != nil { // the model may select other partition keys than the job
 			f.Keys, f.Values = f.AllKeys, f.AllValues
 		}
 	}

@@ -11,15 +11,19 @@ import (
 	"parley/datashard/location"
 )
 
+// This file tells whether a dataset has changed, without reading its rows. Callers compare revisions to reuse an
+// earlier result, such as an open dataset or an index.
+
 // Revision is the state of a source's files at some moment. It tells whether they must be read again.
 type Revision struct {
-	// Stamp changes whenever the rows may have. It is empty if only reading them can tell, as with a file on a web server.
+	// Stamp changes whenever the rows may have. It is empty if only reading them can tell, as with a file on a web
+	// server.
 	Stamp string
 	// Changed is the time of the last change among the files whose stamp relies on a clock. If it is very recent, a
 	// further change may leave the stamp as it is.
 	Changed time.Time
-	// Exact says that all rows come from plain local files with a location.Stamp, which no tool can set back. Only then may
-	// Stamp be the key of a cache that outlives the process.
+	// Exact says that all rows come from plain local files with a location.Stamp, which no tool can set back. Only then
+	// may Stamp be the key of a cache that outlives the process.
 	Exact bool
 }
 
@@ -33,12 +37,13 @@ func RevisionOf(ctx context.Context, source Source, remote objectstore.Remote) (
 	return l.Revision()
 }
 
-// Revision returns the state in which the files were listed. Its stamp also covers the settings of the source, except for
-// Source.Fitted, which is large, and which the model's own hashes cover.
+// Revision returns the state in which the files were listed. Its stamp also covers the settings of the source, except
+// for Source.Fitted, which is large, and which the model's own hashes cover.
 func (l *Listing) Revision() (r Revision, err error) {
 	source := *l.source
 	source.Fitted = nil
 	r.Exact = l.lake == nil && source.Vocab == "" && source.Labels == ""
+	// The stamp is the hash of these parts: the settings, and the path and version of each file.
 	parts := []any{cachekey.Generation, source}
 	if l.lake != nil { // its files never change, but a new version may delete some of their rows
 		parts = append(parts, l.lake.Version)
@@ -56,7 +61,7 @@ func (l *Listing) Revision() (r Revision, err error) {
 				changed = info.ModTime()
 			}
 		}
-		if version == nil && l.lake == nil {
+		if version == nil && l.lake == nil { // only reading this file can tell whether it has changed
 			return Revision{}, nil
 		}
 		parts = append(parts, f.Path, version)

@@ -15,13 +15,16 @@ import (
 	"parley/internal/rows/table"
 )
 
+// This file hashes rows as a model sees them, without computing their features. predict/corpus uses the keys to
+// recognize the rows whose results it has stored already.
+
 // RowKey is a hash of all that a model reads of a row. Rows with equal keys have the same features under that model,
 // wherever they are. With 128 bits, different rows do not get the same key by chance.
 type RowKey = xxh3.Uint128
 
 // ReadKeys sets keys to those of the rows from first on, and returns the rows' Batch.Cells, which are valid until the
-// reader's next call. It is much faster than Read for text, which it does not tokenize. A row that cannot be parsed is an
-// Invalid error. The source must have a model, in Source.Fitted.
+// reader's next call. It is much faster than Read for text, which it does not tokenize. A row that cannot be parsed is
+// an Invalid error. The source must have a model, in Source.Fitted.
 func (r *BatchReader) ReadKeys(ctx context.Context, first int64, keys []RowKey) (*table.Batch, error) {
 	r.batch.Cells.Rows = 0
 	keysOf := r.keysOfCells
@@ -34,7 +37,8 @@ func (r *BatchReader) ReadKeys(ctx context.Context, first int64, keys []RowKey) 
 	return &r.batch.Cells, err
 }
 
-// keysOfFeatures hashes the features of sparse rows. Their text would not do, since its ids may count from 0 or 1.
+// keysOfFeatures sets keys to the hashes of the features of a run of sparse rows, and appends its kept cells to the
+// batch. Their text would not do, since its ids may count from 0 or 1.
 func (r *BatchReader) keysOfFeatures(keys []RowKey, run rowRun) error {
 	rows := &r.batch.Features
 	rows.Reset()
@@ -54,8 +58,8 @@ func (r *BatchReader) keysOfFeatures(keys []RowKey, run rowRun) error {
 	return r.appendCells(run)
 }
 
-// keysOfCells hashes the cells of the model's input columns. It parses them together with the kept columns, and so reads
-// the text only once.
+// keysOfCells hashes the cells of the model's input columns. It parses them together with the kept columns, and so
+// reads the text only once.
 func (r *BatchReader) keysOfCells(keys []RowKey, run rowRun) error {
 	p := r.featureParser
 	inputs := r.featureParser.applier.Want()
@@ -75,6 +79,7 @@ func (r *BatchReader) keysOfCells(keys []RowKey, run rowRun) error {
 		return err
 	}
 
+	// The names, zones and kinds of the columns affect the features too. They seed the hash of each row.
 	var content []byte
 	for i, column := range inputs {
 		c := &p.table.Columns[i]
@@ -103,7 +108,7 @@ func appendCellContent(dst []byte, c *table.Column, row int) []byte {
 	if c.IsMissing(row) {
 		return append(dst, 0)
 	}
-	dst = append(dst, 1+byte(c.Kind))
+	dst = append(dst, 1+byte(c.Kind)) // 0 is a missing cell
 	switch c.Kind {
 	case table.Number:
 		return binary.LittleEndian.AppendUint64(dst, math.Float64bits(c.Numbers[row]))

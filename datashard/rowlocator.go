@@ -16,18 +16,22 @@ import (
 	"parley/internal/plan"
 )
 
-// rowLocator finds the rows of a manifest in its splits.
+// This file fetches rows by their position in the dataset, for all readers of a Loader or a ScanResult. It finds the
+// split that has them, gets an extent (a range of its raw rows) from the SplitStore, which may ask another trainer, and
+// hands that out as rowRuns. Two kinds of buffering save reads: extentBuffer for typed rows, and readAhead for text.
+
+// rowLocator finds the rows of a manifest in its splits. It is safe for concurrent use.
 type rowLocator struct {
-	store     *SplitStore
-	files     []location.File
-	layouts   []*fileLayout
-	splits    []plan.Split
-	firstRows []int64 // position of each split's first row
-	rows      int64
-	ahead     readAhead
+	store     *SplitStore     // returns the raw rows of a split
+	files     []location.File // those of the listing
+	layouts   []*fileLayout   // by file: where its rows have the columns
+	splits    []plan.Split    // those of the manifest, in the order of the rows
+	firstRows []int64         // the position in the dataset of each split's first row
+	rows      int64           // the number of rows in all splits
+	ahead     readAhead       // has the text that was fetched from other trainers before it was asked for
 }
 
-// newRowLocator returns the locator of a manifest.
+// newRowLocator returns the locator of a manifest. It fails if the rows of the splits do not add up.
 func (sc *Scanner) newRowLocator(m *plan.Manifest) (*rowLocator, error) {
 	l := &rowLocator{store: sc.splits, files: sc.listing.files, layouts: sc.schema.layouts}
 	for _, s := range m.Splits {
@@ -36,7 +40,8 @@ func (sc *Scanner) newRowLocator(m *plan.Manifest) (*rowLocator, error) {
 		l.rows += s.Rows
 	}
 	if l.rows != m.Rows {
-		return nil, param.Errorf(param.Invalid, "%s: the manifest has %d rows, but its splits have %d", sc.source.Path, m.Rows, l.rows)
+		return nil, param.Errorf(param.Invalid, "%s: the manifest has %d rows, but its splits have %d", sc.source.Path,
+			m.Rows, l.rows)
 	}
 	return l, nil
 }
@@ -48,7 +53,8 @@ func (l *rowLocator) splitOf(row int64) (plan.Split, int64) {
 }
 
 // eachRun calls each with the rows [first, first+rows), in order. A run is valid during the call.
-func (l *rowLocator) eachRun(ctx context.Context, first, rows int64, buffer *extentBuffer, each func(rowRun) error) error {
+func (l *rowLocator) eachRun(ctx context.Context, first, rows int64, buffer *extentBuffer,
+	each func(rowRun) error) error {
 	for end := first + rows; first < end; {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -77,7 +83,8 @@ func (l *rowLocator) eachRun(ctx context.Context, first, rows int64, buffer *ext
 }
 
 // eachParsedRun parses the wanted columns of consecutive shards into r.table, and calls each after every run.
-func (l *rowLocator) eachParsedRun(ctx context.Context, r *rowParser, shards []plan.Shard, want []int, each func(*rowParser, rowRun) error) error {
+func (l *rowLocator) eachParsedRun(ctx context.Context, r *rowParser, shards []plan.Shard, want []int,
+	each func(*rowParser, rowRun) error) error {
 	first, rows := rowSpan(shards)
 	return l.eachRun(ctx, first, rows, &r.buffer, func(run rowRun) error {
 		if err := r.parseCells(run, want); err != nil {
@@ -98,11 +105,11 @@ func rowSpan(shards []plan.Shard) (first, rows int64) {
 
 // extentBuffer is the memory of a reader of one rowLocator.
 type extentBuffer struct {
-	data []byte
+	data []byte // the memory into which extents are read
 	// last is the latest extent of typed rows, including the rows of its blocks that were not requested. A long block
-	// is thus read once for all its shards. first is the position of its first row in the dataset.
+	// is thus read once for all its shards. It has no rows for text.
 	last  Extent
-	first int64
+	first int64 // the position in the dataset of the first row of last
 }
 
 // bufferedExtent is the method extent, but takes the rows from the buffer if they are still there.
@@ -126,10 +133,13 @@ func (l *rowLocator) extent(ctx context.Context, first, rows int64, buffer *[]by
 	fetch := func(rows int64, buffer *[]byte) (*Extent, error) {
 		return l.store.extent(ctx, split, from, min(from+rows, split.Rows), buffer)
 	}
-	if l.layouts[split.File].Unpacked.Format == format.Typed.Name || l.ahead.disabled.Load() || l.store.Decoded(split.SplitID) {
+	// Only text from other trainers is read ahead.
+	if l.layouts[split.File].Unpacked.Format == format.Typed.Name || l.ahead.disabled.Load() ||
+		l.store.Decoded(split.SplitID) {
 		return fetch(rows, buffer)
 	}
 	w := l.ahead.take(first)
+	// If the window is empty, and has room for two requests of this size, fill it with a whole number of them.
 	if size := w.rowBytes * rows; w.rest.Rows == 0 && size > 0 && 2*size <= readAheadBytes {
 		if e, err = fetch(readAheadBytes/size*rows, &w.buffer); err != nil {
 			return nil, err
@@ -152,16 +162,17 @@ func (l *rowLocator) extent(ctx context.Context, first, rows int64, buffer *[]by
 	return e, nil
 }
 
-// Text is parsed one shard at a time, and a shard of narrow rows has only some tens of kilobytes. With a request for
-// each, all trainers would wait for the holder of a large compressed file. So a reader that continues where it has
-// ended gets about readAheadBytes at once. Readers in random order get only what they ask for.
+// readAheadBytes is how much text is fetched at once from another trainer. Text is parsed one shard at a time, and a
+// shard of narrow rows has only some tens of kilobytes. With a request for each, all trainers would wait for the holder
+// of a large compressed file. So a reader that continues where it has ended gets about readAheadBytes at once. Readers
+// in random order get only what they ask for.
 const readAheadBytes = 512 << 10
 
 // readAhead keeps track of the recent readers of other trainers' text. It is safe for concurrent use.
 type readAhead struct {
 	// disabled is set once the text turns out not to have exactly one row on each line, which cutting it relies on.
 	disabled atomic.Bool
-	mu       sync.Mutex
+	mu       sync.Mutex    // guards windows
 	windows  []*readWindow // those that no reader is using, oldest first
 }
 
@@ -170,7 +181,7 @@ type readWindow struct {
 	next     int64  // the position in the dataset of the row that it will ask for
 	rowBytes int64  // the mean size of the rows that it has last read, or 0 if it has read none
 	rest     Extent // the fetched rows from next on, if any
-	buffer   []byte
+	buffer   []byte // the memory of rest
 }
 
 // take removes and returns the window that continues with a row, or else returns a new one.
@@ -203,7 +214,8 @@ func (w *readWindow) takeRows(rows int64, buffer *[]byte) *Extent {
 	for range e.Rows {
 		size += bytes.IndexByte(e.Data[size:], '\n') + 1
 	}
-	w.rest = Extent{Data: e.Data[size:], Rows: w.rest.Rows - e.Rows, Line: e.Line + e.Rows, Offset: e.Offset + int64(size)}
+	w.rest = Extent{Data: e.Data[size:], Rows: w.rest.Rows - e.Rows, Line: e.Line + e.Rows,
+		Offset: e.Offset + int64(size)}
 	*buffer = append((*buffer)[:0], e.Data[:size]...)
 	e.Data = *buffer
 	return &e

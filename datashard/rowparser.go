@@ -19,23 +19,28 @@ import (
 	"parley/internal/storage/partition"
 )
 
-// rowParser parses the text of a dataset. Only one goroutine at a time may use it.
+// This file has the rowParser, which picks the parser of the dataset's format, and gives each run of rows the dataset's
+// columns, whichever of them its file has and in whatever order. modelrows.go then makes features of the result.
+// Loaders keep their parsers in a pool, since these own large buffers.
+
+// rowParser parses runs of text or of typed rows. Only one goroutine at a time may use it.
 type rowParser struct {
-	schema    *Schema
-	manifest  *plan.Manifest
-	names     []string // the dataset's columns, followed by model inputs that it lacks
+	schema   *Schema        // the columns of the dataset, and its format
+	manifest *plan.Manifest // says how each file is quoted, and how ids are numbered
+	names    []string       // the dataset's columns, followed by model inputs that it lacks
+	// libsvm is the parser of that format. Only one of this and the next three is used.
 	libsvm    libsvm.Parser
-	vw        vw.Parser
-	csv       csv.Parser
-	jsonl     jsonl.Parser
-	applier   *feature.Applier // nil if rows are used unchanged
-	table     table.Batch
-	offsets   table.RowOffsets
-	bad       table.BadRows
-	buffer    extentBuffer
-	builder   coded.Builder
-	block     batch.CSR // rows that are copied when they are complete
-	laterRows batch.CSR // rows that are appended to those of an earlier run
+	vw        vw.Parser        // for Vowpal Wabbit's format
+	csv       csv.Parser       // for csv and its variants; its Want also lists the cells of typed rows
+	jsonl     jsonl.Parser     // for JSON lines
+	applier   *feature.Applier // applies the transform; nil if rows are used unchanged
+	table     table.Batch      // the cells of the last run, after parseCells
+	offsets   table.RowOffsets // where each row of the last run begins
+	bad       table.BadRows    // the bad rows of the last run, after appendModelRows
+	buffer    extentBuffer     // the memory into which runs are read
+	builder   coded.Builder    // collects the coded block of Loader.LoadBlock
+	block     batch.CSR        // the rows of Loader.parseBlock, which copies them when they are complete
+	laterRows batch.CSR        // sparse rows, before they are appended to those of an earlier run
 }
 
 // newRowParser returns a parser of raw cells. To produce features it also needs bind.
@@ -48,6 +53,7 @@ func (s *Schema) newRowParser(m *plan.Manifest) *rowParser {
 	}
 	r.vw = s.policy.NewVWParser()
 	r.csv = s.policy.NewCSVParser()
+	// The callbacks tell the jsonl parser how to read each field that it meets.
 	r.jsonl.Arrays = s.listing.headerReader().InfersFields()
 	r.jsonl.Vectors = s.vectors
 	r.jsonl.Tags = func(name string) bool { return slices.Contains(s.Tags(), name) || s.policy.KeepsArrays(name) }
@@ -86,7 +92,8 @@ func (r *rowParser) bind(t *feature.Transform) (err error) {
 	return err
 }
 
-// parseSparse appends the rows of sparse text to dst, and records their offsets in r.at and the bad ones in r.bad.
+// parseSparse appends the rows of libsvm or vw text to dst, and records their offsets in r.offsets and the bad ones in
+// r.bad.
 func (r *rowParser) parseSparse(dst *batch.CSR, text []byte) {
 	if r.schema.format.Name == "vw" {
 		r.vw.Parse(dst, &r.offsets, &r.bad, text)
@@ -95,7 +102,7 @@ func (r *rowParser) parseSparse(dst *batch.CSR, text []byte) {
 	r.libsvm.Parse(dst, &r.offsets, &r.bad, text)
 }
 
-// labelTexts gives access to the raw labels of the rows that sparse has parsed.
+// labelTexts gives access to the raw labels of the rows that parseSparse has found in text.
 func (r *rowParser) labelTexts(text []byte) feature.SparseLabels {
 	return func(row int) []byte {
 		line := bytes.TrimLeft(text[r.offsets.Starts[row]:], " \t")
@@ -103,42 +110,43 @@ func (r *rowParser) labelTexts(text []byte) feature.SparseLabels {
 	}
 }
 
-// parseCells sets r.table to the wanted columns of a run, and r.at to the offsets of its rows.
+// parseCells sets r.table to the wanted columns of a run, and r.offsets to the offsets of its rows. want has positions
+// in r.names.
 func (r *rowParser) parseCells(run rowRun, want []int) error {
 	r.offsets.Reset()
 	switch r.schema.format.Name {
-	case "libsvm":
+	case "libsvm": // its only columns are the qid, or the kept cells of a file with wide vectors
 		libsvm.Queries(&r.table, &r.offsets, run.data)
 		if n := len(r.schema.source.Keep); n > 0 && r.schema.Wide().Vector != "" {
 			r.table.Columns = vectorcell.KeptCells(run.data, n)
 		}
 	case "text":
-		_, keys := r.columnsFromFile(want)
+		_, hasOthers := r.columnsFromFile(want)
 		document.ParseLines(&r.table, &r.offsets, run.data)
-		r.insertOtherColumns(run, want, keys)
+		r.insertOtherColumns(run, want, hasOthers)
 	case "jsonl":
-		own, keys := r.columnsFromFile(want)
+		own, hasOthers := r.columnsFromFile(want)
 		r.jsonl.Want = r.jsonl.Want[:0]
 		for _, i := range own {
 			r.jsonl.Want = append(r.jsonl.Want, r.names[i])
 		}
 		r.jsonl.Parse(&r.table, &r.offsets, run.data)
-		r.insertOtherColumns(run, want, keys)
+		r.insertOtherColumns(run, want, hasOthers)
 	default:
 		return r.parseColumns(run, want)
 	}
 	return nil
 }
 
-// parseColumns implements the method cells for csv text and typed rows.
+// parseColumns is parseCells for csv text and typed rows, whose files may have their columns in any order.
 func (r *rowParser) parseColumns(run rowRun, want []int) error {
-	own, others := r.columnsFromFile(want)
+	own, hasOthers := r.columnsFromFile(want)
 	r.csv.Want = r.csv.Want[:0]
 	for _, i := range own {
 		if cell := run.layout.cell(i); cell != absent {
 			r.csv.Want = append(r.csv.Want, cell)
 		} else {
-			others = true
+			hasOthers = true
 		}
 	}
 	if !run.typed() {
@@ -150,7 +158,7 @@ func (r *rowParser) parseColumns(run rowRun, want []int) error {
 	} else if err := r.readBlock(run, r.csv.Want); err != nil {
 		return err
 	}
-	r.insertOtherColumns(run, want, others)
+	r.insertOtherColumns(run, want, hasOthers)
 	for i, column := range want {
 		r.table.Columns[i].Zone = run.layout.Unpacked.Zones[r.names[column]]
 		r.table.Columns[i].Declared = run.layout.Unpacked.Declared[r.names[column]]
@@ -164,20 +172,22 @@ func (r *rowParser) parseColumns(run rowRun, want []int) error {
 }
 
 // columnsFromFile returns the wanted columns that come from the file, and whether any partition key is wanted.
-func (r *rowParser) columnsFromFile(want []int) (own []int, keys bool) {
+func (r *rowParser) columnsFromFile(want []int) (own []int, hasKeys bool) {
 	for _, i := range want {
+		// The columns beyond those of the schema are rare inputs of the model, which jsonl may have.
 		if i < len(r.schema.names)-r.schema.keyColumns || i >= len(r.schema.names) {
 			own = append(own, i)
 		} else {
-			keys = true
+			hasKeys = true
 		}
 	}
-	return own, keys
+	return own, hasKeys
 }
 
-// insertOtherColumns inserts the wanted partition keys, and the columns that the file lacks, into r.table.
-func (r *rowParser) insertOtherColumns(run rowRun, want []int, keys bool) {
-	if !keys {
+// insertOtherColumns inserts the wanted partition keys, and the columns that the file lacks, into r.table, which so far
+// has only the columns from the file. hasOthers says whether there are any to insert.
+func (r *rowParser) insertOtherColumns(run rowRun, want []int, hasOthers bool) {
+	if !hasOthers {
 		return
 	}
 	own := r.table.Columns

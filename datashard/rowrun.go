@@ -15,20 +15,25 @@ import (
 	"parley/internal/rows/table"
 )
 
+// This file has the rowRun, the piece in which raw rows pass from the rowLocator to a rowParser, and the methods that
+// say where a row of it is, for messages. Raw rows are either lines of text, or typed: Parquet and Arrow tables and
+// documents are decoded to blocks of columns (table.Batch.AppendBlock). A typed row's line is its number.
+
 // rowRun holds consecutive rows of one file: lines of text, or a block of typed rows.
 type rowRun struct {
-	file        *location.File
-	layout      *fileLayout
-	fileIndex   int // of the file
-	data        []byte
-	skip        int64 // rows of a block before those of the run
-	offset      int64 // of the text in the file
-	line        int64 // number of its first line
-	first       int64 // position of its first row in the dataset
-	rows        int64
-	atFileStart bool // it begins with the first row of the file
+	file        *location.File // has the rows
+	layout      *fileLayout    // says where that file has the dataset's columns
+	fileIndex   int            // the position of the file in the listing
+	data        []byte         // whole lines that end with a newline, or a block
+	skip        int64          // the rows of the block before those of the run; 0 for text
+	offset      int64          // of the text in the decompressed file; 0 for typed rows
+	line        int64          // the number of its first line in the file, from 1
+	first       int64          // position of its first row in the dataset
+	rows        int64          // the number of its rows
+	atFileStart bool           // it begins with the first row of the file
 }
 
+// typed reports whether the run is a block of typed rows, and not text.
 func (r *rowRun) typed() bool { return r.layout.Unpacked.Format == format.Typed.Name }
 
 // checkRows returns an error unless parsing the run has given as many rows as the scan found.
@@ -36,15 +41,18 @@ func (r *rowRun) checkRows(parsed int) error {
 	if int64(parsed) == r.rows {
 		return nil
 	}
-	return param.Errorf(param.Corrupt, "%s:%d: there are %d rows from here on, but there were %d when the file was scanned",
+	return param.Errorf(param.Corrupt, "%s:%d: there are %d rows from here on, but there were %d when the "+
+		"file was scanned",
 		r.file.Path, r.line, parsed, r.rows)
 }
 
+// malformed returns the error for a block that cannot be decoded.
 func (r *rowRun) malformed(err error) error {
 	return param.Errorf(param.Corrupt, "%s:%d: the decoded rows from here on are corrupt: %w", r.file.Path, r.line, err)
 }
 
-// eachBlock calls each with a run for every block of an extent, which is given as one run.
+// eachBlock calls each with a run for every block that has requested rows. all describes an extent of several blocks as
+// if it were one run.
 func eachBlock(all rowRun, each func(rowRun) error) error {
 	for data := all.data; all.rows > 0; {
 		block, rows, err := table.CutBlock(data)
@@ -70,7 +78,7 @@ func eachBlock(all rowRun, each func(rowRun) error) error {
 	return nil
 }
 
-// badRow describes a bad row of the run, for display.
+// badRow describes a bad row of the run, for display. at has the offsets that the parser has found in the run.
 func (r *rowRun) badRow(at *table.RowOffsets, b table.BadRow) plan.BadRow {
 	start := int(at.Starts[b.Row])
 	text := r.data[start:]
@@ -85,7 +93,7 @@ func (r *rowRun) badRow(at *table.RowOffsets, b table.BadRow) plan.BadRow {
 // place returns the file and line number that a message should give for a line of the run. In a group of documents each
 // row is a file of its own, so the result is that file and line 1.
 func (r *rowRun) place(line int64) (string, int64) {
-	left := line
+	left := line // counts down the documents that have given a row
 	for i, d := range r.file.Documents {
 		if r.layout.Rowless == nil || r.layout.Rowless.Bit(i) == 0 {
 			left--
@@ -111,13 +119,14 @@ func (r *rowRun) typedLine(row int) []byte {
 
 // linePrefix returns the beginning of a line as valid text.
 func linePrefix(text []byte) string {
-	const most = 200
+	const most = 200 // bytes: enough to recognize the row, and short enough for a message
 	line := text[:bytes.IndexByte(text, '\n')]
 	line = bytes.TrimSuffix(line, []byte{'\r'})
 	more := ""
 	if len(line) > most {
 		line = line[:most]
 		more = "..."
+		// Drop the bytes of a character that the cut has divided.
 		for len(line) > most-utf8.UTFMax && !utf8.Valid(line[max(0, len(line)-utf8.UTFMax):]) {
 			line = line[:len(line)-1]
 		}

@@ -15,14 +15,25 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// SampleRows and sampleNonzeros bound a sample. Feature scales need not be exact: they affect convergence and the
-// automatic penalty, but not which models can be represented.
-const SampleRows, sampleNonzeros = 1 << 17, 1 << 23
+// This file draws the sample of the training rows from which one trainer computes the scales of the features, before
+// training begins. It also has loadEach, which reads many shards once, in order and on all cores.
 
-// SampleOf returns about sampleRows of the training rows. e is nil unless their weights are counts.
-func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion, sampleRows int) (*scaling.Sample, error) {
+// These constants bound a sample, and so its time and memory. Feature scales need not be exact: they affect convergence
+// and the automatic penalty, but not which models can be represented.
+const (
+	// SampleRows is the usual number of rows in a sample.
+	SampleRows = 1 << 17
+	// sampleNonzeros is the most values in a sample, which take 64 MiB.
+	sampleNonzeros = 1 << 23
+)
+
+// SampleOf returns about sampleRows of the training rows. data says which rows are held out. e is nil unless their
+// weights are counts.
+func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion,
+	sampleRows int) (*scaling.Sample, error) {
 	m := l.manifest
-	s := &scaling.Sample{Rows: &batch.CSR{Offsets: []uint32{0}}, Columns: m.Columns, Labels: m.LabelValues(), Raw: m.Sparse && data.Text == nil}
+	s := &scaling.Sample{Rows: &batch.CSR{Offsets: []uint32{0}}, Columns: m.Columns, Labels: m.LabelValues(),
+		Raw: m.Sparse && data.Text == nil}
 	if t := l.transform; t != nil {
 		s.Numbers = t.Layout().RawNumbers()
 		s.Dense = l.isDense()
@@ -35,26 +46,29 @@ func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion
 	if s.Expanded {
 		return s, expansion.Sample(ctx, l, s.Rows, e, sampleRows, sampleNonzeros)
 	}
-	weighing := 0
+	positive := 0 // the sampled rows with a positive weight
 	for rows, err := range l.loadSample(ctx, int64(sampleRows)) {
 		if err != nil {
 			return nil, err
 		}
 		if cap(s.Rows.Values) == 0 { // growing by appending would take five times the memory
-			n := min(min(m.Rows, int64(sampleRows))*int64(len(rows.Values))/int64(max(1, rows.Rows())), sampleNonzeros) * 9 / 8
+			// Extrapolate the number of values from these first rows, and add an eighth as a margin.
+			expected := min(m.Rows, int64(sampleRows)) * int64(len(rows.Values)) / int64(max(1, rows.Rows()))
+			n := min(expected, sampleNonzeros) * 9 / 8
 			s.Rows.Columns, s.Rows.Values = make([]uint32, 0, n), make([]float32, 0, n)
 		}
 		for i := range rows.Rows() {
 			switch {
 			case m.IsBad(rows.FirstRow + int64(i)):
 			case isTraining(rows, i, data):
-				weighing += s.Rows.AddSampled(rows, i)
+				positive += s.Rows.AddSampled(rows, i)
 				s.Positions = append(s.Positions, rows.FirstRow+int64(i))
 			case data.Earlier != "" && len(s.HeldOut.Values) < sampleNonzeros/8:
+				// A warm start also gets some held-out rows.
 				s.HeldOut.AddSampled(rows, i)
 			}
 		}
-		if weighing >= sampleRows || len(s.Rows.Values) >= sampleNonzeros {
+		if positive >= sampleRows || len(s.Rows.Values) >= sampleNonzeros {
 			break
 		}
 	}
@@ -65,7 +79,9 @@ func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion
 // yields whole shards, which suffice for feature scales and stay cached for training. With Source.ShortRuns it yields
 // many short runs from all over the data, which quantiles need if the data is sorted.
 func (l *Loader) loadSample(ctx context.Context, size int64) iter.Seq2[*batch.CSR, error] {
-	const mostRuns, leastSpacing = 4096, 256 // the runs are limited, since each one reads a whole block
+	// Each run reads a whole block, so there are at most mostRuns, and at most about one in every leastSpacing rows.
+	const mostRuns = 4096
+	const leastSpacing = 256
 	// Runs are loaded in a few large groups, since each group reads most blocks. One would take too much memory.
 	const groups = 4
 	m := l.manifest
@@ -77,6 +93,7 @@ func (l *Loader) loadSample(ctx context.Context, size int64) iter.Seq2[*batch.CS
 	if !l.source.ShortRuns || m.Rows <= size {
 		return l.loadEach(ctx, plan.SampleOrder(m))
 	}
+	// The runs are just long enough for the permitted number of them to fill the sample.
 	length := 1 + size/min(mostRuns, 1+m.Rows/leastSpacing)
 	return l.loadRuns(ctx, spreadRuns(m.Rows, length, int(1+size/length/groups)))
 }
@@ -92,12 +109,14 @@ func isTraining(rows *batch.CSR, i int, data *job.Data) bool {
 // loadEach yields the rows of shards in their order. It loads a few at a time, on several cores. The rows
 // are valid until the next ones. Those that are mostly for other trainers are not cached.
 func (l *Loader) loadEach(ctx context.Context, shards []plan.Shard) iter.Seq2[*batch.CSR, error] {
-	// Load two shards for each core that can parse them. Beyond a few, their raw rows must fit into location.groupBytes.
-	const few, groupBytes = 8, 16 << 20
+	// Load two shards for each core that can parse them. Beyond a few, their raw rows must fit into groupBytes.
+	const few = 8
+	const groupBytes = 16 << 20
 	group := 2 * runtime.GOMAXPROCS(0)
 	if l.parsesOnPeers() {
 		group = max(group, 2*l.options.Trainers())
 	}
+	// So many shards of the mean size fit into groupBytes.
 	fit := groupBytes * int64(len(l.manifest.Shards)) / max(1, l.TextBytes())
 	group = min(group, maxConcurrentLoads, max(min(few, 2*runtime.GOMAXPROCS(0)), int(fit)))
 	return func(yield func(*batch.CSR, error) bool) {
@@ -107,11 +126,11 @@ func (l *Loader) loadEach(ctx context.Context, shards []plan.Shard) iter.Seq2[*b
 		for some := range slices.Chunk(shards, group) {
 			one := func(i int) { rows[i], errs[i] = l.loadForOnePass(ctx, some[i], &spare[i]) }
 			if l.parsesOnPeers() { // even a single core requests the whole group at once, and so waits only once
-				var group panics.WaitGroup
+				var requests panics.WaitGroup
 				for i := range some {
-					group.Go(func() { one(i) })
+					requests.Go(func() { one(i) })
 				}
-				group.Wait()
+				requests.Wait()
 			} else {
 				parallel.Do(len(some), len(some)*int(some[0].Rows)*rowWork, one)
 			}
@@ -124,8 +143,16 @@ func (l *Loader) loadEach(ctx context.Context, shards []plan.Shard) iter.Seq2[*b
 	}
 }
 
-const maxConcurrentLoads, rowWork = 64, 100
+const (
+	// maxConcurrentLoads bounds the shards that a sample loads at once, and its requests in flight, whatever the size
+	// of the cluster. Each of them holds a buffer.
+	maxConcurrentLoads = 64
+	// rowWork is a rough cost of parsing a row, in the units of parallel.Do, which leaves small tasks on one core.
+	rowWork = 100
+)
 
+// loadForOnePass is Load for loadEach. It avoids filling the caches with rows that this trainer will not train on in
+// this form: those that become coded blocks, and those that are mostly for other trainers.
 func (l *Loader) loadForOnePass(ctx context.Context, s plan.Shard, spare *batch.RowBuffer) (*batch.CSR, error) {
 	if !l.distributed && l.ExpectsBlocks() {
 		return l.LoadRun(ctx, s, spare)

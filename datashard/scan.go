@@ -17,19 +17,24 @@ import (
 	"parley/internal/plan"
 )
 
+// This file has the scan, which counts and hashes the rows of each split without parsing their cells. One process does
+// that with Scan. In a cluster the splits are grouped into units: any trainer scans one with ScanUnit, and so becomes
+// the holder of its splits, and one trainer joins the results with Assemble. The scans of unchanged files are cached.
+
 // unitScan is what the scan finds in consecutive splits. It goes to the trainer that assembles the
 // manifest, so whatever is the same for many splits is there once.
 type unitScan struct {
-	Holder  string `json:",omitempty"`
-	Headers []*fileheader.Header
-	Splits  []rowindex.Scan
+	Holder  string               `json:",omitempty"` // the address of the trainer that has scanned them, or empty
+	Headers []*fileheader.Header // the distinct headers of their files, which Scan.Layout refers to
+	Splits  []rowindex.Scan      // one for each split, in order
 	Labels  rowindex.LabelCounts // their File is an index into Splits, and their Line counts within that split
-	Fields  *jsonl.Schema        `json:",omitempty"`
+	Fields  *jsonl.Schema        `json:",omitempty"` // the fields in all lines of jsonl; nil if they were not looked for
 }
 
 // ErrNoRows reports an empty dataset.
 var ErrNoRows = errors.New("no rows: give data with at least one")
 
+// noRowsError returns ErrNoRows for the dataset at a path, as an Invalid error.
 func noRowsError(path string) error { return param.Errorf(param.Invalid, "%s: %w", path, ErrNoRows) }
 
 // Scan finds the rows of the whole dataset in this process, cuts them into data shards and hashes them.
@@ -52,8 +57,8 @@ func (sc *Scanner) Scan(ctx context.Context) (*ScanResult, error) {
 	return sc.assemble(ctx, splits, all, "")
 }
 
-// ScanUnit scans one unit of a listing, and returns its result for Assemble. holder is the address at
-// which other trainers can ask this process for the rows.
+// ScanUnit scans one unit of a listing, which is a result of Listing.Divide, and returns its result for Assemble.
+// holder is the address at which other trainers can ask this process for the rows.
 func (sc *Scanner) ScanUnit(ctx context.Context, listing *plan.Manifest, number int, holder string) ([]byte, error) {
 	if err := sc.listing.checkFiles(listing, listing.ScanUnit(number)); err != nil {
 		return nil, err
@@ -68,7 +73,8 @@ func (sc *Scanner) ScanUnit(ctx context.Context, listing *plan.Manifest, number 
 
 // Assemble returns the manifest that Scan would, given the results of all units of a listing. If a file
 // has to be scanned again, this process does that, and holder is its address.
-func (sc *Scanner) Assemble(ctx context.Context, listing *plan.Manifest, results [][]byte, holder string) (*ScanResult, error) {
+func (sc *Scanner) Assemble(ctx context.Context, listing *plan.Manifest, results [][]byte,
+	holder string) (*ScanResult, error) {
 	if err := sc.listing.checkFiles(listing, listing.Splits); err != nil {
 		return nil, err
 	}
@@ -76,16 +82,20 @@ func (sc *Scanner) Assemble(ctx context.Context, listing *plan.Manifest, results
 	for i, text := range results {
 		u, err := decodeUnitScan(text, len(listing.ScanUnit(i)))
 		if err != nil {
-			return nil, param.Errorf(param.Invalid, "%s: the result of scan unit %d is malformed: %w", sc.source.Path, i, err)
+			return nil, param.Errorf(param.Invalid, "%s: the result of scan unit %d is malformed: %w", sc.source.Path,
+				i, err)
 		}
 		all.append(u)
 	}
 	if len(all.Splits) != len(listing.Splits) {
-		return nil, param.Errorf(param.Invalid, "%s: %d of its %d splits were scanned", sc.source.Path, len(all.Splits), len(listing.Splits))
+		return nil, param.Errorf(param.Invalid, "%s: %d of its %d splits were scanned", sc.source.Path, len(all.Splits),
+			len(listing.Splits))
 	}
 	return sc.assemble(ctx, listing.Splits, all, holder)
 }
 
+// decodeUnitScan decodes and checks the JSON of a unitScan, which must have the given number of splits. It comes from
+// the network or from a cache.
 func decodeUnitScan(text []byte, splits int) (*unitScan, error) {
 	u := new(unitScan)
 	if err := json.Unmarshal(text, u); err != nil {
@@ -140,7 +150,8 @@ func (sc *Scanner) scanSplits(ctx context.Context, splits []plan.Split) (*unitSc
 	return all, nil
 }
 
-// scanSplit scans one split.
+// scanSplit scans one split. If its file has to be read as a whole, or with another separator, the result has only
+// Again set, and assemble scans the file again.
 func (sc *Scanner) scanSplit(ctx context.Context, id plan.SplitID) (*unitScan, error) {
 	s, err := sc.splits.decode(ctx, id)
 	if errors.Is(err, rowindex.ErrUndivided) || sc.listing.mayNeedSeparator(id, err) {
@@ -160,7 +171,7 @@ func (sc *Scanner) scanSplit(ctx context.Context, id plan.SplitID) (*unitScan, e
 // otherwise. After a cached scan, the split is decoded only if rows are missing from the cache too.
 func (sc *Scanner) scanUnlessCached(ctx context.Context, id plan.SplitID) (*unitScan, error) {
 	text, keep := sc.cachedScan(id)
-	if u, err := decodeUnitScan(text, 1); err == nil {
+	if u, err := decodeUnitScan(text, 1); err == nil { // a miss has no text, and fails here
 		return u, nil
 	}
 	u, err := sc.scanSplit(ctx, id)
@@ -174,8 +185,8 @@ func (sc *Scanner) scanUnlessCached(ctx context.Context, id plan.SplitID) (*unit
 	return u, nil
 }
 
-// cachedScan returns the cached scan of a split, as BlockCache.Recall does. Files with a separate file of labels or words
-// have none.
+// cachedScan returns the cached scan of a split, as BlockCache.Recall does. Files with a separate file of labels or
+// words have none.
 func (sc *Scanner) cachedScan(id plan.SplitID) (text []byte, keep func(text []byte)) {
 	f := &sc.listing.files[id.File]
 	path := f.Path
@@ -183,7 +194,8 @@ func (sc *Scanner) cachedScan(id plan.SplitID) (text []byte, keep func(text []by
 	if f.Object == nil {
 		path, err = filepath.Abs(path)
 	}
-	if err != nil || sc.listing.options.Blocks == nil || !f.IsCacheable(len(sc.listing.files)) || sc.source.Labels != "" || sc.source.Vocab != "" {
+	if err != nil || sc.listing.options.Blocks == nil || !f.IsCacheable(len(sc.listing.files)) ||
+		sc.source.Labels != "" || sc.source.Vocab != "" {
 		return nil, nil
 	}
 	source, err := sc.sourceKey()
@@ -195,7 +207,10 @@ func (sc *Scanner) cachedScan(id plan.SplitID) (text []byte, keep func(text []by
 	if like := sc.source.Like; like != nil { // the names in the header depend on them
 		spelled = like.Names
 	}
-	key, _ := cachekey.Of([]any{cachekey.Generation, source, spelled, sc.listing.keyNames, len(sc.listing.files) > 1, sc.openedSplits != nil,
+	// An empty csv file is valid only among several, and a scanner from Open leaves out the fields of jsonl. So both
+	// facts are in the key.
+	key, _ := cachekey.Of([]any{cachekey.Generation, source, spelled, sc.listing.keyNames,
+		len(sc.listing.files) > 1, sc.openedSplits != nil,
 		path, version, id.Part, id.Parts, id.ByRows, id.Separator}) // these types always marshal
 	return sc.listing.options.recall(key, changed)
 }

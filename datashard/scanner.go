@@ -21,22 +21,26 @@ import (
 	"parley/internal/plan"
 )
 
+// This file has the Scanner, which owns a dataset's open files and decoded splits for as long as a job or a command
+// reads it. There are two ways to get one. Open also reads the headers of all files, for a single process. Start reads
+// nothing, so that each trainer opens only its own splits, and learns the columns from the manifest.
+
 // Scanner finds the rows and columns of a listing, and creates the Fitters and Loaders that read them.
 type Scanner struct {
-	source       *Source
+	source       *Source                // that of the listing
 	sourceKey    func() (string, error) // identifies the source in the scan cache
-	listing      *Listing
-	decoder      *decoder.Decoder
-	splits       *SplitStore
-	openedSplits []plan.Split // the final splits, set by Open only
+	listing      *Listing               // has the files
+	decoder      *decoder.Decoder       // opens splits in any format
+	splits       *SplitStore            // has those that were opened
+	openedSplits []plan.Split           // the final splits; nil unless openAll has opened all files
 
 	spellings  atomic.Pointer[[]string] // replaces Source.Spellings, unless it is nil
-	schemaOnce sync.Once
-	schema     *Schema
-	schemaErr  error
+	schemaOnce sync.Once                // guards the setting of the next two
+	schema     *Schema                  // nil until openAll, a scan or a manifest has given the headers
+	schemaErr  error                    // why the headers give no valid schema
 
-	mu   sync.Mutex
-	last *Loader // the newest one, whose caches the next one may share
+	mu   sync.Mutex // guards last
+	last *Loader    // the newest loader, or nil; it serves other trainers, and the next one may share its caches
 }
 
 // NewScanner returns a scanner that owns the files of a listing. The caller closes it.
@@ -101,6 +105,8 @@ func (sc *Scanner) Warnings() []param.Warning {
 	return slices.Concat(sc.listing.TableWarnings(), sc.schema.documentWarnings(), sc.schema.absentColumnWarnings())
 }
 
+// openAll divides and opens all files, and sets the schema from their headers. It takes two rounds: the first finds the
+// separator of csv files, and the second opens those files again that need it.
 func (sc *Scanner) openAll(ctx context.Context) error {
 	listing, err := sc.listing.Divide(ctx)
 	if err != nil {
@@ -110,7 +116,9 @@ func (sc *Scanner) openAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	sc.openedSplits = sc.listing.finalSplits(listing.Splits, func(id plan.SplitID) *fileheader.Header { return headers[id.File] })
+	sc.openedSplits = sc.listing.finalSplits(listing.Splits, func(id plan.SplitID) *fileheader.Header {
+		return headers[id.File]
+	})
 	if headers, err = sc.openHeaders(ctx, sc.openedSplits, false); err != nil {
 		return err
 	}
@@ -145,7 +153,8 @@ func (sc *Scanner) openHeaders(ctx context.Context, splits []plan.Split, lenient
 func (sc *Scanner) setSchemaFromManifest(ctx context.Context, m *plan.Manifest) error {
 	var distinct []*fileheader.Header
 	if err := json.Unmarshal(m.Headers, &distinct); err != nil || slices.Contains(distinct, nil) {
-		return param.Errorf(param.Invalid, "%s: the manifest has no valid headers: submit the job again", sc.source.Path)
+		return param.Errorf(param.Invalid, "%s: the manifest has no valid headers: submit the job again",
+			sc.source.Path)
 	}
 	headers := make([]*fileheader.Header, len(m.Files))
 	for i, f := range m.Files {
@@ -160,15 +169,16 @@ func (sc *Scanner) setSchemaFromManifest(ctx context.Context, m *plan.Manifest) 
 	return sc.setSchema(ctx, headers, sc.listing.headerReader().FieldsIn(m, len(sc.listing.keyNames)))
 }
 
-// setSchema sets the schema from the header of each file. Equal headers must be the same pointer. fields is nil unless all
-// lines of jsonl files were read. Only the first call has an effect.
+// setSchema sets the schema from the header of each file. Equal headers must be the same pointer. fields is nil unless
+// all lines of jsonl files were read. Only the first call has an effect.
 func (sc *Scanner) setSchema(ctx context.Context, headers []*fileheader.Header, fields *fileheader.JSONFields) error {
 	sc.schemaOnce.Do(func() { sc.schema, sc.schemaErr = sc.readSchema(ctx, headers, fields) })
 	return sc.schemaErr
 }
 
 // readSchema determines the columns, and checks them against the job.
-func (sc *Scanner) readSchema(ctx context.Context, headers []*fileheader.Header, fields *fileheader.JSONFields) (*Schema, error) {
+func (sc *Scanner) readSchema(ctx context.Context, headers []*fileheader.Header,
+	fields *fileheader.JSONFields) (*Schema, error) {
 	s, err := newSchema(sc.listing, headers, *cmp.Or(sc.spellings.Load(), &sc.source.Spellings))
 	if err == nil && s.format.Name == "jsonl" {
 		err = sc.mergeFields(ctx, s, fields)
@@ -190,7 +200,8 @@ func (sc *Scanner) readSchema(ctx context.Context, headers []*fileheader.Header,
 		s.names = vocabulary.Words
 		s.unsureWords = vocabulary.Unsure
 		if vocabulary.Longer {
-			s.names, s.allWords = s.names[:s.unpacked.Columns], len(s.names)
+			s.allWords = len(s.names)
+			s.names = s.names[:s.unpacked.Columns]
 		}
 	}
 	return s, s.compilePlan()

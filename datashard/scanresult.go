@@ -14,17 +14,22 @@ import (
 	"parley/internal/rows/table"
 )
 
+// This file completes the manifest of a scan with what is known of the columns, and decides whether a fit must follow.
+// A fit is a pass over all rows that learns the preprocessing, such as categories and means. counts.go and
+// numberformat.go have further methods, which look at some of the rows.
+
 // ScanResult is a dataset whose rows are counted, hashed and cut into shards.
 type ScanResult struct {
 	// Manifest is final unless NeedsFit: then internal/feature/datastats completes it from the results of a Fitter.
 	Manifest *plan.Manifest
 
-	source  *Source
-	schema  *Schema
-	locator *rowLocator
+	source  *Source     // that of the scanner
+	schema  *Schema     // the columns of the files
+	locator *rowLocator // fetches the rows of Manifest
 }
 
-// addColumns adds what the headers and the job say about the columns.
+// addColumns adds what the headers and the job say about the columns. If the features are known without a fit, from a
+// model, from the head of a stream or from the job alone, it also sets the transform.
 func (s *ScanResult) addColumns(ctx context.Context) error {
 	m := s.Manifest
 	m.ZeroBased = m.ZeroBased || s.schema.unpacked.ZeroBased || s.schema.ffm
@@ -34,6 +39,7 @@ func (s *ScanResult) addColumns(ctx context.Context) error {
 	m.Hashed = s.schema.hashedColumns() > 0
 	m.Columns = max(s.schema.hashedColumns(), s.schema.unpacked.Columns)
 	m.Pixels = s.schema.unpacked.Pixels
+	// The fit needs these to infer the types of the columns.
 	if !m.Sparse && s.source.Spec.Rules.Has(compat.TypeInference) && s.source.Fitted == nil {
 		m.Commas = s.schema.Commas()
 		m.Rules = s.source.Spec.Rules
@@ -77,11 +83,13 @@ const ZeroIDWarning = "feature_id_zero"
 // shifted against those of the training data, and they stay bad.
 func (s *ScanResult) skipRareZero() {
 	m := s.Manifest
+	// Few means up to 2% of the rows, or a single one of ten or more.
 	rare := 50*m.ZeroRows <= m.Rows || m.ZeroRows == 1 && m.Rows >= 10
-	if m.SkipsZero = m.ZeroRows > 0 && rare && !m.ZeroBased && !m.Hashed; m.SkipsZero {
-		m.Warnings = append(m.Warnings, param.Warningf(ZeroIDWarning, "%s: the feature id 0, which the training data lacks, "+
-			"is ignored in %d of %d rows: if the training data counts from 1 and these rows from 0, add 1 to all their ids",
-			s.source.Path, m.ZeroRows, m.Rows))
+	m.SkipsZero = m.ZeroRows > 0 && rare && !m.ZeroBased && !m.Hashed
+	if m.SkipsZero {
+		m.Warnings = append(m.Warnings, param.Warningf(ZeroIDWarning, "%s: the feature id 0, which the training data "+
+			"lacks, is ignored in %d of %d rows: if the training data counts from 1 and these rows from 0, add 1 to "+
+			"all their ids", s.source.Path, m.ZeroRows, m.Rows))
 	}
 }
 
@@ -99,8 +107,8 @@ func (s *ScanResult) NeedsFit() bool {
 	if spec.Quality != nil || spec.Split != nil || spec.Earlier != "" || s.schema.plan.NeedsFit() {
 		return true
 	}
-	if spec.Target != fitting.NoTarget && (spec.Label == nil || spec.Label.Above == nil) && !s.plainLabels() { // labels may need recoding
-		return true
+	if spec.Target != fitting.NoTarget && (spec.Label == nil || spec.Label.Above == nil) && !s.plainLabels() {
+		return true // the labels may need recoding
 	}
 	if s.schema.format.Sparse {
 		return s.schema.hashedColumns() == 0 || spec.HoldsOut() // to count the columns, or the labels of the training rows
@@ -122,7 +130,8 @@ func (s *ScanResult) plainLabels() bool {
 	return least >= -largest && most <= largest && most-least >= 1
 }
 
-// GuessTimes sets Manifest.LikelyTimes to the columns whose first row has an ISO datetime.
+// GuessTimes sets Manifest.LikelyTimes to the columns whose first row has an ISO datetime. The fit can then read them
+// as datetimes at once, which usually saves its second pass.
 func (s *ScanResult) GuessTimes(ctx context.Context) {
 	const leastRows = 1 << 13 // a second pass over fewer rows takes only milliseconds
 	m := s.Manifest
@@ -130,8 +139,9 @@ func (s *ScanResult) GuessTimes(ctx context.Context) {
 		return
 	}
 	want := s.schema.plan.Want()
+	firstRow := []plan.Shard{{Rows: 1}}
 	// After an error there is no guess, and the fit reports the error.
-	_ = s.locator.eachParsedRun(ctx, s.schema.newRowParser(m), []plan.Shard{{Rows: 1}}, want, func(r *rowParser, _ rowRun) error {
+	_ = s.locator.eachParsedRun(ctx, s.schema.newRowParser(m), firstRow, want, func(r *rowParser, _ rowRun) error {
 		r.table.Expand()
 		for i, column := range want {
 			if c := &r.table.Columns[i]; !r.table.Bad.Has(0) && !c.IsMissing(0) {
@@ -155,7 +165,9 @@ func (s *ScanResult) ReadLike(like *plan.Manifest) error {
 	m.Marked = like.Marked
 	s.skipRareZero()
 	if m.Label != "" && !slices.Contains(s.schema.names, m.Label) {
-		return param.Errorf(param.Invalid, "%s: has no column %s, which is the label in the training data: evaluation needs labeled rows (the columns are %s)", s.source.Path, table.Quote(m.Label), columnuse.NameList(s.schema.names))
+		return param.Errorf(param.Invalid, "%s: has no column %s, which is the label in the training data: "+
+			"evaluation needs labeled rows (the columns are %s)", s.source.Path, table.Quote(m.Label),
+			columnuse.NameList(s.schema.names))
 	}
 	return nil
 }

@@ -22,18 +22,22 @@ import (
 	"parley/internal/rows/table"
 )
 
+// This file has the Schema and what can be asked of it. Scanner.readSchema builds it: schemamerge.go merges the headers
+// of the files, and schemafields.go adds the fields of jsonl. A column's kind is the cell.Reading that its file
+// declares, such as a number or a time; text formats declare few or none.
+
 // Schema describes the columns of a dataset, merged from the headers of all its files. It is immutable.
 type Schema struct {
-	source     *Source
-	policy     *columnuse.Policy
-	listing    *Listing
+	source     *Source             // what is asked of the columns
+	policy     *columnuse.Policy   // that of the listing
+	listing    *Listing            // has the files
 	format     *format.Spec        // the format of the decoded rows
-	layouts    []*fileLayout       // by file
-	distinct   []*fileLayout       // layouts without repetitions
+	layouts    []*fileLayout       // by file: where it has the columns
+	distinct   []*fileLayout       // the layouts without repetitions, in the order of their first files
 	names      []string            // the raw columns or the vocabulary; nil for other sparse rows
 	keyColumns int                 // how many of the last names are partition keys
-	plan       *fitting.Plan       // nil if the features are fitted already
-	unpacked   fileheader.Unpacked // merged from all binary files
+	plan       *fitting.Plan       // the job's features, bound to names; nil if they are fitted already
+	unpacked   fileheader.Unpacked // what typed and converted files declare, merged
 	kinds      map[string]string   // the declared kinds of columns, as in plan.Manifest
 	vectors    map[string]int      // the lengths of the vectors, by name
 	separator  byte                // between the cells of csv and tsv
@@ -41,7 +45,7 @@ type Schema struct {
 
 	speller     *table.Speller  // of the needed columns, including Source.Spellings
 	exactFields map[string]bool // the folded names of jsonl fields that match only as they are spelled
-	unsureWords bool            // as bow.Vocabulary.Unsure
+	unsureWords bool            // the order of the vocabulary is a guess, as in bow.Vocabulary.Unsure
 	allWords    int             // the size of a vocabulary that has more words than the documents declare, or 0
 }
 
@@ -109,7 +113,11 @@ func (s *Schema) LacksLabelFile() bool {
 func (s *Schema) Types() map[string]string { return s.unpacked.Types }
 
 // ColumnType is the type that the schema of a file gives a column, as in columnar.Field.
-type ColumnType struct{ Name, Zone, File string }
+type ColumnType struct {
+	Name string // of the type, as the file format names it
+	Zone string // the time zone of a timestamp, or empty
+	File string // the path of the first file with this header
+}
 
 // ColumnTypes returns the types of a column in the Arrow or Parquet files that have it. It is nil for other data.
 func (s *Schema) ColumnTypes(column string) (all []ColumnType) {
@@ -133,7 +141,9 @@ func (s *Schema) Zone(column string) string {
 
 // IsCategorical reports whether a column had pandas' categorical dtype in all files.
 func (s *Schema) IsCategorical(column string) bool {
-	return !slices.ContainsFunc(s.layouts, func(l *fileLayout) bool { return !slices.Contains(l.Unpacked.Categorical, column) })
+	return !slices.ContainsFunc(s.layouts, func(l *fileLayout) bool {
+		return !slices.Contains(l.Unpacked.Categorical, column)
+	})
 }
 
 // hashedColumns returns the number of columns if the parser hashes feature ids, and otherwise 0.
@@ -147,7 +157,8 @@ func (s *Schema) hashedColumns() int64 {
 	return 0
 }
 
-// compilePlan checks the columns against what the job asks for.
+// compilePlan sets s.plan, and so checks the columns against what the job asks for. It does nothing if the features are
+// fitted already.
 func (s *Schema) compilePlan() (err error) {
 	if s.source.Fitted != nil || s.source.Like != nil {
 		return nil
@@ -181,7 +192,8 @@ func (s *Schema) checkSelected() error {
 	if s.Wide().Vector != "" {
 		names = widestOf(s.distinct).columns()
 	} else if len(s.source.Select) > 0 && s.format.Sparse {
-		return param.Errorf(param.Invalid, "%s: has sparse rows, which have no named columns to select: remove select", s.source.Path)
+		return param.Errorf(param.Invalid, "%s: has sparse rows, which have no named columns to select: remove select",
+			s.source.Path)
 	}
 	for _, name := range s.source.Select {
 		if !slices.Contains(names, name) && !slices.Contains(names, table.Element(name, 0)) {
@@ -200,7 +212,8 @@ func (s *Schema) Spelling(name string) string {
 	return table.NewSpeller(s.names, nil).Of(name)
 }
 
-// columnIndex returns the position of a column for rowParser.parseCells, or -1. The only column of libsvm text is its qid.
+// columnIndex returns the position of a column for rowParser.parseCells, or -1. The only column of libsvm text is its
+// qid.
 func (s *Schema) columnIndex(name string) int {
 	switch {
 	case !s.format.Sparse:
@@ -225,17 +238,21 @@ func (s *Schema) keptColumns() (positions []int, err error) {
 		quoted := table.Quote(name)
 		switch {
 		case s.format.Sparse && at < 0:
-			return nil, param.Errorf(param.Invalid, "%s: has no column %s, because %s rows have no named columns: identify the rows by their order", s.source.Path, quoted, s.source.Format)
+			return nil, param.Errorf(param.Invalid, "%s: has no column %s, because %s rows have no named columns: "+
+				"identify the rows by their order", s.source.Path, quoted, s.source.Format)
 		case slices.Contains(s.source.Keep[:i], name):
-			return nil, param.Errorf(param.Invalid, "%s: the column %s is named twice: remove one", s.source.Path, quoted)
+			return nil, param.Errorf(param.Invalid, "%s: the column %s is named twice: remove one", s.source.Path,
+				quoted)
 		case at < 0 && slices.Contains(s.unpacked.Schema, name):
-			return nil, param.Errorf(param.Invalid, "%s: the column %s cannot be read%s", s.source.Path, quoted, s.unpacked.Hint())
+			return nil, param.Errorf(param.Invalid, "%s: the column %s cannot be read%s", s.source.Path, quoted,
+				s.unpacked.Hint())
 		case at < 0:
 			names := s.names
 			if len(s.unpacked.Schema) > 0 {
 				names = slices.Concat(s.unpacked.Schema, s.listing.keyNames)
 			}
-			return nil, param.Errorf(param.Invalid, "%s: has no column %s (the columns are %s)%s", s.source.Path, quoted, columnuse.NameList(names), s.unreadHint())
+			return nil, param.Errorf(param.Invalid, "%s: has no column %s (the columns are %s)%s", s.source.Path,
+				quoted, columnuse.NameList(names), s.unreadHint())
 		}
 		positions = append(positions, at)
 	}
@@ -261,7 +278,8 @@ func (s *Schema) zeroBased(m *plan.Manifest) bool {
 // maxTableColumns bounds plan.Manifest.TableColumns, which would otherwise double the names of a wide table.
 const maxTableColumns = 10_000
 
-// tableColumns returns plan.Manifest.TableColumns.
+// tableColumns returns plan.Manifest.TableColumns: all columns of the widest file in their order, with each vector as
+// one. A model uses them to read csv files without a header. It is nil beyond maxTableColumns.
 func (s *Schema) tableColumns() (names []string) {
 	all := widestOf(s.distinct).columns()
 	if s.format.Name == "jsonl" {

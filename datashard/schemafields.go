@@ -21,6 +21,10 @@ import (
 	"parley/internal/rows/table"
 )
 
+// This file finds the columns of a jsonl dataset, for Scanner.readSchema. Such files have no header: any line may bring
+// a new field, and the elements of an array are columns too. Package fileheader finds the fields of each file. Here
+// they are merged, spelled as the job spells them, and completed with those that a model expects.
+
 // mergeFields sets the columns of jsonl files. If fields is nil, it first reads all lines to find them, unless the
 // beginnings of the files already have all inputs of the model.
 func (sc *Scanner) mergeFields(ctx context.Context, s *Schema, fields *fileheader.JSONFields) (err error) {
@@ -45,7 +49,9 @@ func (sc *Scanner) mergeFields(ctx context.Context, s *Schema, fields *fileheade
 			return err
 		}
 		if earlier != nil && earlier.Transform != nil { // a warm start keeps the rare fields that no new row has
-			s.names = slices.DeleteFunc(s.withRareInputs(earlier.Transform), func(name string) bool { return !sc.listing.policy.Selects(name) })
+			s.names = slices.DeleteFunc(s.withRareInputs(earlier.Transform), func(name string) bool {
+				return !sc.listing.policy.Selects(name)
+			})
 		}
 	}
 	if len(s.names) == 0 && sc.source.Like == nil {
@@ -53,6 +59,7 @@ func (sc *Scanner) mergeFields(ctx context.Context, s *Schema, fields *fileheade
 	}
 	s.names = s.withStringVectors(s.names)
 	s.addNames(sc.listing.expectedNames())
+	// The elements of a vector v are the columns v.0, v.1 and so on.
 	known := table.NewIndex(s.names)
 	for _, name := range s.names {
 		if vector, first := strings.CutSuffix(name, ".0"); first && sc.listing.policy.Selects(vector) {
@@ -90,9 +97,10 @@ func (s *Schema) hasModelInputs() bool {
 		!slices.ContainsFunc(t.Inputs(), func(in feature.Input) bool { return !known.Has(in.Name) })
 }
 
-// readFields reads all lines of the splits that Open has listed.
+// readFields finds the fields in all lines of the splits that openAll has opened.
 func (sc *Scanner) readFields(ctx context.Context) (*fileheader.JSONFields, error) {
 	all := new(jsonl.Schema)
+	// A few splits for each core at a time keep the cores busy, and bound the schemas that wait to be merged in order.
 	for some := range slices.Chunk(sc.openedSplits, 4*runtime.GOMAXPROCS(0)) {
 		schemas := make([]*jsonl.Schema, len(some))
 		err := parallel.Try(ctx, len(some), func(ctx context.Context, i int) error {
@@ -125,14 +133,16 @@ func (s *Schema) Unread(rows int64) (all []coltype.Decision) {
 
 // unreadHint names the first skipped fields, for the error about a column that is not found.
 func (s *Schema) unreadHint() (hint string) {
+	const named = 3 // more would bury the error itself
 	all := s.Unread(0)
-	for _, field := range all[:min(len(all), 3)] {
+	for _, field := range all[:min(len(all), named)] {
 		hint += "; field " + field.Column + " is not read: " + field.Why
 	}
 	return hint
 }
 
-// withRareInputs returns the columns, followed by the model's rare inputs, which jsonl data may lack altogether.
+// withRareInputs returns the columns, followed by those inputs of the model that few training rows had. jsonl data may
+// lack these altogether.
 func (s *Schema) withRareInputs(t *feature.Transform) []string {
 	names := slices.Clip(s.names)
 	if s.format.Name != "jsonl" {
@@ -150,8 +160,8 @@ func (s *Schema) withRareInputs(t *feature.Transform) []string {
 // respellFields gives the fields of jsonl their needed names. Other fields of several files are spelled as in the
 // first. Fields that differ only in case stay distinct if a line has both. It also sets s.exactFields.
 func (s *Schema) respellFields() error {
-	twins := map[string]bool{}
-	first := map[string]string{}
+	twins := map[string]bool{}   // the folded names that some line has in two spellings
+	first := map[string]string{} // the first spelling of each other folded name
 	for _, l := range s.distinct {
 		if _, err := s.speller.Match(l.Twins); err != nil {
 			return param.Errorf(param.Invalid, "%s: %w", l.path, err)
@@ -176,6 +186,7 @@ func (s *Schema) respellFields() error {
 	s.unpacked.Tags = buffer.Map(s.unpacked.Tags, rename)
 	s.addNames(names)
 	s.exactFields = twins
+	// A field must be matched exactly wherever its folded name still stands for more than one column.
 	spelled := map[string]string{}
 	for _, name := range slices.AppendSeq(names, maps.Keys(s.kinds)) {
 		fold := table.Fold(name)

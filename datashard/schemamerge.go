@@ -16,14 +16,18 @@ import (
 	"parley/internal/rows/table"
 )
 
-// absent is the position of a column that a file does not have.
+// This file merges the headers of a dataset's files into one list of columns, for Scanner.readSchema. Files may differ
+// in the order of their columns and in the case of their names, and may lack some. Each distinct header gets a
+// fileLayout, by which a rowParser finds the dataset's columns in its rows.
+
+// absent is the position of a column that a file does not have. It is what table.Index.Of returns for an unknown name.
 const absent = -1
 
 // fileLayout says where the files with one header have the dataset's columns.
 type fileLayout struct {
-	*fileheader.Header
-	path  string               // of the first of these files
-	order fileheader.CellOrder // the cell of each of the dataset's columns; nil: the same
+	*fileheader.Header                      // with the dataset's spelling of the names
+	path               string               // of the first of these files
+	order              fileheader.CellOrder // by column of the dataset: its cell, or absent; nil if in order
 }
 
 // cell returns the position of one of the dataset's columns in a row, or absent.
@@ -37,7 +41,8 @@ func (l *fileLayout) cell(column int) int {
 
 // newSchema merges the headers of all files. Scanner.readSchema completes the result. spellings are as in Source.
 func newSchema(listing *Listing, headers []*fileheader.Header, spellings []string) (*Schema, error) {
-	s := &Schema{source: listing.source, listing: listing, policy: listing.policy, vectors: map[string]int{}, speller: listing.policy.Speller()}
+	s := &Schema{source: listing.source, listing: listing, policy: listing.policy, vectors: map[string]int{},
+		speller: listing.policy.Speller()}
 	byHeader := map[*fileheader.Header]*fileLayout{}
 	for i, h := range headers {
 		if byHeader[h] == nil {
@@ -130,7 +135,7 @@ func (s *Schema) checkOverlap(layouts []*fileLayout) error {
 // unifyCase renames columns that an earlier file has in another case. Names that occur in one file stay distinct.
 func unifyCase(layouts []*fileLayout) {
 	first := map[string]string{} // the first spelling of each name, by its lower case
-	known := map[string]bool{}
+	known := map[string]bool{}   // the spellings that have been kept
 	for _, l := range layouts {
 		own := table.NewIndex(l.columns())
 		renamed := map[string]string{}
@@ -166,7 +171,7 @@ func (s *Schema) addNames(names []string) {
 	}
 }
 
-// insertOtherColumns appends the partition keys, from key=value directories, to the columns.
+// addKeys appends the partition keys, from key=value directories, to the columns.
 func (s *Schema) addKeys() error {
 	if s.format.Sparse {
 		return nil
@@ -174,10 +179,11 @@ func (s *Schema) addKeys() error {
 	keys := s.listing.keyNames
 	for _, key := range keys {
 		if slices.Contains(s.names, key) {
-			return param.Errorf(param.Invalid, "%s: the partition key %s is also the name of a column: rename one of them", s.listing.files[0].Path, table.Quote(key))
+			return param.Errorf(param.Invalid, "%s: the partition key %s is also the name of a column: rename "+
+				"one of them", s.listing.files[0].Path, table.Quote(key))
 		}
 	}
-	for _, key := range keys {
+	for _, key := range keys { // a key gets the spelling of the job, unless that name is taken
 		if name := s.speller.Of(key); !slices.Contains(s.names, name) && !slices.Contains(keys, name) {
 			key = name
 		}
@@ -189,7 +195,8 @@ func (s *Schema) addKeys() error {
 	return nil
 }
 
-// mergeUnpacked checks that all decoded files have the same kind of rows, and sets the row format.
+// mergeUnpacked merges what the files declare about their rows, and sets the format of the decoded rows. It fails
+// unless all have the same kind of rows.
 func (s *Schema) mergeUnpacked() error {
 	if slices.ContainsFunc(s.distinct, func(l *fileLayout) bool { return l.Unpacked.Wide.Vector != "" }) {
 		// A text file without rows has no vectors by which it would have been recognized.
@@ -199,12 +206,15 @@ func (s *Schema) mergeUnpacked() error {
 	s.unpacked.Types = maps.Clone(s.unpacked.Types)
 	for _, l := range s.distinct {
 		u := l.Unpacked
-		if u.Format != s.unpacked.Format || u.ZeroBased != s.unpacked.ZeroBased || u.Weighted != s.unpacked.Weighted || u.Pixels != s.unpacked.Pixels {
-			return param.Errorf(param.Invalid, "%s: has a different kind of rows than %s: all files must have the same columns", l.path, s.distinct[0].path)
+		if u.Format != s.unpacked.Format || u.ZeroBased != s.unpacked.ZeroBased || u.Weighted != s.unpacked.Weighted ||
+			u.Pixels != s.unpacked.Pixels {
+			return param.Errorf(param.Invalid, "%s: has a different kind of rows than %s: all files must have the "+
+				"same columns", l.path, s.distinct[0].path)
 		}
 		if w := s.Wide(); !strings.EqualFold(u.Wide.Vector, w.Vector) || !strings.EqualFold(u.Wide.Label, w.Label) {
-			return param.Errorf(param.Invalid, "%s: has the vectors %q and the label %q, but %s has %q and %q: use the "+
-				"same columns in all files", l.path, u.Wide.Vector, u.Wide.Label, s.distinct[0].path, w.Vector, w.Label)
+			return param.Errorf(param.Invalid, "%s: has the vectors %q and the label %q, but %s has %q and %q: use "+
+				"the same columns in all files", l.path, u.Wide.Vector, u.Wide.Label, s.distinct[0].path, w.Vector,
+				w.Label)
 		}
 		s.unpacked.Periods = append(columnuse.Without(s.unpacked.Periods, u.Periods), u.Periods...)
 		s.unpacked.Columns = max(s.unpacked.Columns, u.Columns)
@@ -222,8 +232,8 @@ func (s *Schema) mergeUnpacked() error {
 	return nil
 }
 
-// addKinds merges the declared column kinds of a file. Where files disagree, the kind is inferred from the values. A file
-// that lacks a column says nothing about its kind.
+// addKinds merges the declared column kinds of a file. Where files disagree, the kind is inferred from the values. A
+// file that lacks a column says nothing about its kind.
 func (s *Schema) addKinds(kinds map[string]string) {
 	if s.kinds == nil {
 		s.kinds = maps.Clone(kinds)
@@ -265,7 +275,8 @@ func (s *Schema) uniteColumns(layouts []*fileLayout) {
 }
 
 // expectedNames returns the columns that a stream's rows must have even if their files lack them. For the head, the
-// first rows of the stream, these are the columns in data.read. For later segments they are the head's columns.
+// first rows of the stream, these are the columns in data.read. For later segments they are the head's columns. It
+// returns none for other data.
 func (l *Listing) expectedNames() (names []string) {
 	switch s := l.source; {
 	case !s.Spec.Stream:
@@ -274,7 +285,9 @@ func (l *Listing) expectedNames() (names []string) {
 	default:
 		names = slices.Sorted(maps.Keys(s.Spec.Read))
 	}
-	return slices.DeleteFunc(names, func(name string) bool { return slices.Contains(l.keyNames, name) || !l.policy.Selects(name) })
+	return slices.DeleteFunc(names, func(name string) bool {
+		return slices.Contains(l.keyNames, name) || !l.policy.Selects(name)
+	})
 }
 
 // respell renames the columns of all files once more, for names that were not known when they were opened.

@@ -13,6 +13,10 @@ import (
 	"parley/internal/rows/table"
 )
 
+// This file words the warnings about data that can be read, but perhaps not as its user expects: files and columns that
+// are left out, and names or notations that are guessed. The scan puts them into the manifest. A warning has a code, by
+// which other packages recognize it; those that they need are exported.
+
 // The codes of the manifest's warnings about headers.
 const (
 	// HeaderWarning says that columns are read by position, although the first line makes that doubtful.
@@ -26,14 +30,21 @@ const (
 // LongerVocabularyWarning is the code of the warning that a vocabulary has more words than the documents declare.
 const LongerVocabularyWarning = "vocabulary_longer"
 
-// warnings reports data in the files that is ignored or merged.
+// warnings returns all warnings that follow from the listing and the headers.
 func (s *Schema) warnings() (all []param.Warning) {
-	all = slices.Concat(s.listing.skipped, s.listing.partitions.warnings, s.documentWarnings(), s.absentColumnWarnings(),
-		s.doubtWarnings())
+	all = slices.Concat(s.listing.skipped, s.listing.partitions.warnings, s.documentWarnings(),
+		s.absentColumnWarnings(), s.doubtWarnings())
 	if slices.ContainsFunc(s.distinct, func(l *fileLayout) bool { return l.SharedIDs }) {
 		all = append(all, param.Warning{Code: "shared_feature_ids",
-			Message: s.source.Path + ": the fields of its libffm rows share feature ids, and fields are ignored, so such features are merged: give each field its own feature ids"})
+			Message: s.source.Path + ": the fields of its libffm rows share feature ids, and fields are ignored, so " +
+				"such features are merged: give each field its own feature ids"})
 	}
+	return slices.Concat(all, s.vocabularyWarnings(), s.typedColumnWarnings(), s.textVectorWarnings(),
+		coltype.Unread(s.source.Path, s.kinds))
+}
+
+// vocabularyWarnings says that the words of the vocabulary file may not be those of the columns.
+func (s *Schema) vocabularyWarnings() (all []param.Warning) {
 	if s.allWords > 0 {
 		all = append(all, param.Warningf(LongerVocabularyWarning, "%s: has %d words, but the documents declare only "+
 			"%d, as gensim does without id2word: the words are right only if the documents were written with this "+
@@ -45,11 +56,17 @@ func (s *Schema) warnings() (all []param.Warning) {
 			"terms have wrong names; write only the words in the order of the columns, or each with its id",
 			s.source.Vocab))
 	}
+	return all
+}
+
+// typedColumnWarnings names the columns of Parquet and Arrow files whose types are misread or not read.
+func (s *Schema) typedColumnWarnings() (all []param.Warning) {
 	for _, name := range s.unpacked.Periods {
 		if s.source.Spec.Read[name] == cell.Undecided {
-			all = append(all, param.Warningf("unread_notation", "%s: column %s has periods of pandas, which are stored as "+
-				"plain numbers, and so give no seasons and no forecast: convert them with .dt.to_timestamp(), or confirm "+
-				"that they are numbers with data.read.%s=number", s.source.Path, table.Quote(name), name))
+			all = append(all, param.Warningf("unread_notation", "%s: column %s has periods of pandas, which are "+
+				"stored as plain numbers, and so give no seasons and no forecast: convert them with "+
+				".dt.to_timestamp(), or confirm that they are numbers with data.read.%s=number", s.source.Path,
+				table.Quote(name), name))
 		}
 	}
 	for _, name := range widestOf(s.distinct).Unpacked.Schema {
@@ -58,7 +75,14 @@ func (s *Schema) warnings() (all []param.Warning) {
 				table.Quote(name), strings.ReplaceAll(kind.WhyUnsupported(), "COLUMN", name)))
 		}
 	}
-	measured := s.layouts[max(0, slices.IndexFunc(s.layouts, func(l *fileLayout) bool { return !l.Blank && !l.NoRows }))]
+	return all
+}
+
+// textVectorWarnings names the columns whose strings hold vectors that are not read as such.
+func (s *Schema) textVectorWarnings() (all []param.Warning) {
+	// The first file with rows says which columns of text seem to hold vectors.
+	hasRows := func(l *fileLayout) bool { return !l.Blank && !l.NoRows }
+	measured := s.layouts[max(0, slices.IndexFunc(s.layouts, hasRows))]
 	for _, name := range s.names {
 		if measured.Lengths[name] > 0 && s.plan.WouldUse(name) && !s.source.Spec.Mentions(name) {
 			all = append(all, param.Warningf("unread_notation", "%s: column %s has vectors, but is read as text: "+
@@ -71,7 +95,7 @@ func (s *Schema) warnings() (all []param.Warning) {
 				s.source.Path, table.Quote(name), width, name))
 		}
 	}
-	return append(all, coltype.Unread(s.source.Path, s.kinds)...)
+	return all
 }
 
 // documentWarnings names the documents that are not text, or whose encoding was guessed.
@@ -83,10 +107,10 @@ func (s *Schema) documentWarnings() []param.Warning {
 	return notes.Warnings()
 }
 
-// absentColumnWarnings warns of each column that some files lack, and names the first of them. Streams have a warning of
-// their own.
+// absentColumnWarnings warns of each column that some files lack, and names the first of them. Streams have a warning
+// of their own.
 func (s *Schema) absentColumnWarnings() (all []param.Warning) {
-	var told []string
+	var told []string // the columns that have a warning already
 	for _, l := range s.distinct {
 		var names []string
 		for k, cell := range l.order {
@@ -94,10 +118,12 @@ func (s *Schema) absentColumnWarnings() (all []param.Warning) {
 				names = append(names, s.names[k])
 			}
 		}
-		if names = columnuse.Without(columnuse.Without(names, l.columns()), told); len(names) > 0 && !s.source.Spec.Stream {
+		names = columnuse.Without(columnuse.Without(names, l.columns()), told)
+		if len(names) > 0 && !s.source.Spec.Stream {
 			told = append(told, names...)
-			all = append(all, param.Warningf("missing_columns", "%s: lacks columns that other files have, so its rows "+
-				"have missing values there: %s: if they were renamed, use the same names in all files", l.path, columnuse.NameList(names)))
+			all = append(all, param.Warningf("missing_columns", "%s: lacks columns that other files have, so its "+
+				"rows have missing values there: %s: if they were renamed, use the same names in all files", l.path,
+				columnuse.NameList(names)))
 		}
 	}
 	return all
@@ -113,9 +139,9 @@ func (s *Schema) doubtWarnings() []param.Warning {
 	return nil
 }
 
-// Unlike compares the files of a stream's segment with its head, whose transform is t. It returns the columns that are new
-// and that the job would have used, and the inputs of the model that some file lacks. New fields of jsonl are
-// found only in the beginnings of files.
+// Unlike compares the files of a stream's segment with its head, whose transform is t. It returns the columns that are
+// new and that the job would have used, and the inputs of the model that some file lacks. New fields of jsonl are found
+// only in the beginnings of files.
 func (s *Schema) Unlike(t *feature.Transform) (added, lacking []string) {
 	like := s.source.Like
 	spec := &s.source.Spec
@@ -129,7 +155,8 @@ func (s *Schema) Unlike(t *feature.Transform) (added, lacking []string) {
 			continue
 		}
 		for _, name := range slices.Concat(l.Names, l.Fields) {
-			if _, unread := like.Kinds[name]; spec.Automatic() && name != "" && !known.Has(name) && !unread && !s.policy.Ignores(name) {
+			_, unread := like.Kinds[name]
+			if spec.Automatic() && name != "" && !known.Has(name) && !unread && !s.policy.Ignores(name) {
 				added = append(added, name)
 			}
 		}

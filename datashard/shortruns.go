@@ -14,8 +14,9 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// This file loads a sample of thousands of short runs (Source.ShortRuns). A run is far shorter than a decoded block, and
-// not worth a request of its own, so neighboring runs are loaded together.
+// This file loads a sample of thousands of short runs of consecutive rows, for Loader.loadSample under
+// Source.ShortRuns. A run is far shorter than a decoded block, and not worth a request of its own, so neighboring runs
+// are loaded together. As in peerparse.go, the trainer that holds their split may be asked to parse them.
 
 // spreadRuns divides the rows into runs of the given length, and yields them in groups. Each run starts about 0.618
 // (the golden ratio) of the dataset after the previous one, wrapping around. So any prefix of the runs is spread
@@ -41,7 +42,8 @@ func spreadRuns(rows, length int64, groupRuns int) iter.Seq[[]plan.Shard] {
 	}
 }
 
-// maxRunsPerRequest is the most runs that are loaded by one call or request.
+// maxRunsPerRequest is the most runs that are loaded by one call or request. More would save requests, but leave fewer
+// tasks to spread over cores and trainers.
 const maxRunsPerRequest = 16
 
 // loadRuns yields the rows of some groups of runs, in their order. They are valid until the next ones.
@@ -58,10 +60,11 @@ func (l *Loader) loadRuns(ctx context.Context, groups iter.Seq[[]plan.Shard]) it
 			errs := make([]error, len(runs))
 			neighbors := l.locator.groupNeighbors(runs)
 			err := parallel.TryAtOnce(ctx, len(neighbors), calls, func(ctx context.Context, n int) error {
-				files, err := l.parseRunsOnPeer(ctx, buffer.Map(neighbors[n], func(i int) plan.Shard { return runs[i] }))
+				together := buffer.Map(neighbors[n], func(i int) plan.Shard { return runs[i] })
+				encoded, err := l.parseRunsOnPeer(ctx, together)
 				for at, i := range neighbors[n] {
-					if at < len(files) {
-						rows[i] = l.keyedRun(runs[i]).Decode(&spare[i], files[at], runs[i].Rows).CSR
+					if at < len(encoded) {
+						rows[i] = l.keyedRun(runs[i]).Decode(&spare[i], encoded[at], runs[i].Rows).CSR
 					}
 					if rows[i] == nil && err == nil {
 						rows[i], errs[i] = l.LoadRun(ctx, runs[i], &spare[i])
@@ -78,8 +81,8 @@ func (l *Loader) loadRuns(ctx context.Context, groups iter.Seq[[]plan.Shard]) it
 	}
 }
 
-// groupNeighbors divides the indexes of some runs into lists of up to maxRunsPerRequest, which follow each other in one split. Any
-// few consecutive lists are far apart, so that they have different holders.
+// groupNeighbors divides the indexes of some runs into lists of up to maxRunsPerRequest, which follow each other in one
+// split. Any few consecutive lists are far apart, so that they have different holders.
 func (l *rowLocator) groupNeighbors(runs []plan.Shard) (lists [][]int) {
 	order := buffer.Sequence[int](len(runs))
 	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(runs[a].FirstRow, runs[b].FirstRow) })
@@ -97,23 +100,25 @@ func (l *rowLocator) groupNeighbors(runs []plan.Shard) (lists [][]int) {
 	return lists
 }
 
-// parseRunsOnPeer has the holder of some runs parse them, and returns the result of appendSelection for each. It returns
-// none if this trainer must parse them itself.
-func (l *Loader) parseRunsOnPeer(ctx context.Context, runs []plan.Shard) (files [][]byte, err error) {
+// parseRunsOnPeer has the holder of some runs parse them, and returns the result of shuffle.Run.Append for each. It
+// returns none if this trainer must parse them itself.
+func (l *Loader) parseRunsOnPeer(ctx context.Context, runs []plan.Shard) (encoded [][]byte, err error) {
 	split, _ := l.locator.splitOf(runs[0].FirstRow)
 	if !l.parsesOnPeers() || l.locator.store.Decoded(split.SplitID) {
 		return nil, nil
 	}
-	e, err := l.options.Peers(ctx, split.Holder, ExtentRequest{Split: split.SplitID, ShardKey: l.runKey(runs[0]), Runs: runs}, new([]byte))
+	r := ExtentRequest{Split: split.SplitID, ShardKey: l.runKey(runs[0]), Runs: runs}
+	e, err := l.options.Peers(ctx, split.Holder, r, new([]byte))
 	if e == nil || err != nil {
 		return nil, err
 	}
+	// In the reply, each run follows its length, a little-endian uint32.
 	for data := e.Data; len(data) >= 4; {
 		size := min(len(data)-4, int(binary.LittleEndian.Uint32(data)))
-		files = append(files, data[4:][:size])
+		encoded = append(encoded, data[4:][:size])
 		data = data[4+size:]
 	}
-	return files, nil
+	return encoded, nil
 }
 
 // serveRuns answers the request of parseRunsOnPeer. It leaves out the runs from the first one on that has an error or
@@ -134,7 +139,7 @@ func (l *Loader) serveRuns(ctx context.Context, r ExtentRequest, reply *[]byte) 
 		if err != nil || int64(len(*reply))+rows.Bytes() > extentBytes {
 			break
 		}
-		at := len(*reply)
+		at := len(*reply) // of four bytes for the length of the run
 		*reply = l.keyedRun(run).Append(append(*reply, 0, 0, 0, 0), batch.Selection{CSR: rows})
 		binary.LittleEndian.PutUint32((*reply)[at:], uint32(len(*reply)-at-4))
 	}

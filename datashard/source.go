@@ -14,6 +14,11 @@ import (
 	"parley/internal/storage/scratch"
 )
 
+// This file has the Source, which says what a dataset is: everything that affects its rows and features. Callers fill
+// it from a job file, a saved model or the flags of a command, and pass it to List, Start or Open.
+//
+// Its JSON is hashed into the keys of cached scans and revisions. Fields with the tag "-" stay out of these keys.
+
 // Source describes a dataset: its location, its format, and the features to extract from it.
 type Source struct {
 	// Path is a file, a directory, a glob or a URL. A directory includes its key=value subdirectories, but no hidden
@@ -23,15 +28,18 @@ type Source struct {
 	Format string
 	// FormatByName says that Format applies only if the names of the files do not tell theirs.
 	FormatByName bool
-	// Version and AsOf choose a version of a table: by its number or name, or the newest one at a time. If neither is set, the newest version is read.
+	// Version chooses a version of a Delta or Iceberg table, by its number or name. If neither this nor AsOf is set,
+	// the newest version is read.
 	Version job.TableVersion
-	AsOf    string
+	// AsOf chooses the version that was the newest at a time instead.
+	AsOf string
 	// Where is an optional row filter for formats with columns (see internal/parse/condition).
 	Where string
-	// LastPartitions keeps so many of the greatest values of the outermost partition key, after Where; 0 keeps all. Pin
-	// keeps the files that a job has listed earlier instead. Caches are keyed by files, so they need neither.
-	LastPartitions int    `json:"-"`
-	Pin            string `json:"-"`
+	// LastPartitions keeps so many of the greatest values of the outermost partition key, after Where; 0 keeps all.
+	// Caches are keyed by files, so they need neither this nor Pin.
+	LastPartitions int `json:"-"`
+	// Pin, unless empty, keeps the files that a job has listed earlier instead: see plan.Manifest.Pin.
+	Pin string `json:"-"`
 	// Test says that this is the test data of a job. It need not have the columns that Spec ignores.
 	Test bool `json:",omitempty"`
 	// Select lists the columns to read; nil means all.
@@ -45,16 +53,19 @@ type Source struct {
 	// Spellings are names of columns in related data, such as the training data. A column that differs from one of them
 	// only in case gets that name. Those that Spec and Fitted name need not be listed.
 	Spellings []string `json:"-"`
-	// Labels and Vocab are the optional label and vocabulary files of uci-bow, matrix-market and idx. libsvm may
-	// have a vocabulary too.
-	Labels, Vocab string
+	// Labels is the optional label file of uci-bow, matrix-market and idx.
+	Labels string
+	// Vocab is the optional vocabulary file of uci-bow, matrix-market and libsvm, which names their columns.
+	Vocab string
 	// Classes is the training data's label file, which defines the classes. Empty means Labels.
 	Classes string
 	// Spec defines the features and the label.
 	Spec fitting.Spec
-	// ReadOnce says that training reads each row only once, so that caching may not pay. ShortRuns makes samples
-	// consist of many short runs of rows instead of whole shards, which represents sorted data better.
-	ReadOnce, ShortRuns bool
+	// ReadOnce says that training reads each row only once, so that caching may not pay.
+	ReadOnce bool
+	// ShortRuns makes samples consist of many short runs of rows instead of whole shards, which represents sorted data
+	// better.
+	ShortRuns bool
 	// InOrder says that training will probably read long runs of rows, as full-batch methods do, and not single shards.
 	InOrder bool `json:"-"`
 	// ByRuns says that each trainer will probably train on a run of consecutive rows, though not in their order.
@@ -80,20 +91,24 @@ type Source struct {
 	LocalHash bool `json:"-"`
 	// ShowTypes includes all vectors and tags, and the columns of unsupported types, whose cells hold the type's name.
 	ShowTypes bool
-	// GivenRead is the user's data.read for a profile, whose Spec has only what else the user names.
-	// ShowTypes skips the lists that it ignores.
+	// GivenRead is the user's data.read when data is profiled. It stands apart from Spec, which then has only the other
+	// settings that the user has given. ShowTypes skips the lists that it ignores.
 	GivenRead map[string]string `json:",omitempty"`
 }
 
 // FittedInput describes the input that a model was trained on, so that new data is read the same way.
 type FittedInput struct {
-	Transform json.RawMessage // as in plan.Manifest
-	Memory    *scratch.Region `json:"-"` // the owner of Transform
+	// Transform is the fitted preprocessing, as in plan.Manifest. It is nil if sparse rows were used unchanged.
+	Transform json.RawMessage
+	// Memory owns the bytes of Transform, if they are mapped from a file.
+	Memory *scratch.Region `json:"-"`
+	// ZeroBased says that the feature ids of sparse training rows counted from 0, and not from 1.
 	ZeroBased bool
-	Columns   int64
-	// Bags says that the training data was a bag of words, with one column per word id. Words is its vocabulary, or
-	// nil.
-	Bags  bool
+	// Columns is the number of the model's columns.
+	Columns int64
+	// Bags says that the training data was a bag of words, with one column per word id.
+	Bags bool
+	// Words is the vocabulary of that bag, or nil.
 	Words []string
 	// Classes are the names in the training data's file of labels, in place of Source.Classes.
 	Classes []string `json:",omitempty"`
@@ -145,12 +160,13 @@ func (s *Source) checkVersion(isTable bool) error {
 	case s.Version != "" && s.AsOf != "":
 		return param.Errorf(param.Invalid, "%s: both a version and a time were given: keep one of them", s.Path)
 	case !isTable && (s.Version != "" || s.AsOf != ""):
-		return param.Errorf(param.Invalid, "%s: is not a Delta or Iceberg table, so it has no versions: remove version and as_of", s.Path)
+		return param.Errorf(param.Invalid, "%s: is not a Delta or Iceberg table, so it has no versions: remove "+
+			"version and as_of", s.Path)
 	}
 	return nil
 }
 
-// Partitions returns the selector of the partitions that the source reads.
+// Partitions returns the selector of the partitions that the source reads. It is nil if nothing selects among them.
 func (s *Source) Partitions() *partition.Selector {
 	read := map[string]cell.Reading{}
 	for name, reading := range s.GivenRead {

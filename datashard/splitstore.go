@@ -15,16 +15,22 @@ import (
 	"parley/internal/plan"
 )
 
-// SplitStore holds the splits that this process has opened or decoded, and serves their rows to other trainers.
+// This file keeps the splits of a dataset that this process has read. A split passes through two states, each reached
+// once and on demand. It is open when its header is known and its data has random access, which may take decompressing
+// it. It is decoded when its rows have also been found and indexed. extent.go reads rows from decoded splits.
+
+// SplitStore holds the splits that this process has opened or decoded, and serves their rows to other trainers. Each
+// Scanner has one. It is safe for concurrent use.
 type SplitStore struct {
-	listing  *Listing
-	decoder  *decoder.Decoder
-	decoding chan struct{} // has a token for each split that is being decoded
-	shuffled *shuffle.Store
-	mu       sync.Mutex
-	splits   map[plan.SplitID]*splitState
+	listing  *Listing                     // has the files
+	decoder  *decoder.Decoder             // opens the splits
+	decoding chan struct{}                // a semaphore that bounds the splits being opened to the number of cores
+	shuffled *shuffle.Store               // the runs that this process has parsed for the shuffle
+	mu       sync.Mutex                   // guards splits, but not their states
+	splits   map[plan.SplitID]*splitState // those that have been asked for
 }
 
+// newSplitStore returns an empty store. spooler holds the runs of the shuffle.
 func newSplitStore(l *Listing, d *decoder.Decoder, spooler *spool.Spooler) *SplitStore {
 	return &SplitStore{
 		listing:  l,
@@ -37,11 +43,12 @@ func newSplitStore(l *Listing, d *decoder.Decoder, spooler *spool.Spooler) *Spli
 
 // splitState is one split in the store. Errors are not kept: the next caller tries again.
 type splitState struct {
-	lock    chan struct{} // held while it is opened or decoded
-	opened  *rowindex.OpenSplit
-	decoded atomic.Pointer[rowindex.DecodedSplit]
+	lock    chan struct{}                         // a cancelable mutex, held while it is opened or decoded
+	opened  *rowindex.OpenSplit                   // nil until it is open; guarded by lock
+	decoded atomic.Pointer[rowindex.DecodedSplit] // nil until it is decoded
 }
 
+// state returns the state of a split, which it creates on first use.
 func (st *SplitStore) state(id plan.SplitID) *splitState {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -51,6 +58,7 @@ func (st *SplitStore) state(id plan.SplitID) *splitState {
 	return st.splits[id]
 }
 
+// close frees all splits. No other call may be in progress.
 func (st *SplitStore) close() error {
 	var errs []error
 	for _, state := range st.splits {
@@ -119,7 +127,8 @@ func (st *SplitStore) decode(ctx context.Context, id plan.SplitID) (*rowindex.De
 // Decode reads a split, so that Extent can return its rows at once.
 func (st *SplitStore) Decode(ctx context.Context, id plan.SplitID) error {
 	if !id.Valid(len(st.listing.files)) {
-		return param.Errorf(param.Invalid, "%s: has no part %d of %d of file %d", st.listing.source.Path, id.Part, id.Parts, id.File)
+		return param.Errorf(param.Invalid, "%s: has no part %d of %d of file %d", st.listing.source.Path, id.Part,
+			id.Parts, id.File)
 	}
 	_, err := st.decode(ctx, id)
 	return err
@@ -128,6 +137,7 @@ func (st *SplitStore) Decode(ctx context.Context, id plan.SplitID) error {
 // Decoded reports whether this process has decoded a split.
 func (st *SplitStore) Decoded(id plan.SplitID) bool { return st.decoded(id) != nil }
 
+// decoded returns a split if this process has decoded it, and otherwise nil.
 func (st *SplitStore) decoded(id plan.SplitID) *rowindex.DecodedSplit {
 	st.mu.Lock()
 	defer st.mu.Unlock()

@@ -11,6 +11,9 @@ import (
 	"parley/internal/job"
 )
 
+// This file has the client's side of an upload: choosing the local files that are sent to a cluster which cannot see
+// them (docs/adr/0047-uploads.md). The nodes then read them as an objectstore.Uploaded.
+
 // ListUpload returns the local files that another machine needs in order to read a source, and the details that it
 // cannot infer from these files, such as the format. For a Delta or Iceberg table they are all files in its directory,
 // except the data files that the source excludes.
@@ -50,7 +53,8 @@ func ListUpload(ctx context.Context, s Source) (u job.Upload, files []string, er
 	return u, files, nil
 }
 
-// excludedFiles returns the data files of a table that a source does not read.
+// excludedFiles returns the cleaned paths of the data files of a table that a source does not read, because of its
+// condition or its last partitions.
 func excludedFiles(ctx context.Context, s Source) map[string]bool {
 	if s.Partitions() == nil {
 		return nil

@@ -10,7 +10,7 @@ import (
 // or statistics.
 const Generation = 13
 
-// Of hashes some values to a BlockCache key.
+// Of hashes some values to a key, by their JSON.
 func Of(values any) (string, error) {
 	text, err := json.Marshal(values)
 	if err != nil {

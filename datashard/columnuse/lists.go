@@ -38,10 +38,12 @@ func (p *Policy) AsksFor(list string) bool {
 	s := p.Request
 	is := namesList(list)
 	lists := func(f job.Feature) bool { return f.Ignore == "" && slices.ContainsFunc(f.Columns(), is) }
-	if t := p.Transform(); t != nil && slices.ContainsFunc(t.Inputs(), func(in feature.Input) bool { return is(in.Name) }) {
+	if t := p.Transform(); t != nil && slices.ContainsFunc(t.Inputs(),
+		func(in feature.Input) bool { return is(in.Name) }) {
 		return true
 	}
-	return s.Spec.Mentions(list) && s.Spec.Read[list] != cell.AsIgnored || slices.ContainsFunc(s.Spec.Features, lists) ||
+	return s.Spec.Mentions(list) && s.Spec.Read[list] != cell.AsIgnored || slices.ContainsFunc(s.Spec.Features,
+		lists) ||
 		slices.ContainsFunc(s.Select, is)
 }
 

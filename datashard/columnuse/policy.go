@@ -15,7 +15,7 @@ import (
 
 // Policy decides for a request which columns are read, under which names, and in which form. It is immutable.
 type Policy struct {
-	*Request
+	*Request // never nil
 	// Rules returns data.rules of the job or the model. It caches the result, which may take parsing a large transform.
 	Rules func() compat.DataRules
 	// Transform returns the decoded transform of Fitted or Like, or nil. It caches the result.
@@ -118,7 +118,8 @@ func (p *Policy) ignoredOf(fields []columnar.Field, keys PartitionKeys) []string
 // pandas index columns. Jobs under older rules include index columns, and exclude vectors and times of day.
 func (r *Request) IsOptIn(f columnar.Field) bool {
 	spec := &r.Spec
-	special := f.Bytes || f.Index && spec.Rules.Has(compat.SkipsIndexColumns) || f.Vector && !spec.Rules.Has(compat.VectorColumns) ||
+	special := f.Bytes || f.Index && spec.Rules.Has(compat.SkipsIndexColumns) || f.Vector &&
+		!spec.Rules.Has(compat.VectorColumns) ||
 		f.IsTimeOfDay() && !spec.Rules.Has(compat.TimesOfDay)
 	if !special || r.Fitted != nil || len(r.Select) > 0 {
 		return false
@@ -128,7 +129,9 @@ func (r *Request) IsOptIn(f columnar.Field) bool {
 	}
 	hasRole := spec.Label != nil && spec.Label.Column == f.Name || spec.Weight != nil && spec.Weight.Column == f.Name ||
 		spec.Exposure != nil && spec.Exposure.Column == f.Name
-	return !hasRole && spec.Text == nil && !slices.ContainsFunc(spec.Features, func(f job.Feature) bool { return f.Ignore == "" })
+	return !hasRole && spec.Text == nil && !slices.ContainsFunc(spec.Features, func(f job.Feature) bool {
+		return f.Ignore == ""
+	})
 }
 
 // NeededOuterKeys returns the outer keys that are not among some columns, and that the model or the job uses. A job

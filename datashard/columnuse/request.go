@@ -57,8 +57,8 @@ func (r *Request) readRules() compat.DataRules {
 	return saved.Version
 }
 
-// decodeTransform decodes the transform of the model Fitted, or of Like. It is nil if there is none, or if it is malformed,
-// which Scanner.Loader reports.
+// decodeTransform decodes the transform of the model Fitted, or of Like. It is nil if there is none, or if it is
+// malformed, which datashard.Scanner.Loader reports.
 func (r *Request) decodeTransform() *feature.Transform {
 	var saved []byte
 	if r.Fitted != nil {
@@ -77,7 +77,9 @@ func (r *Request) Selects(name string) bool {
 
 // Ignores reports whether the job explicitly ignores a column.
 func (r *Request) Ignores(name string) bool {
-	return r.Fitted == nil && slices.ContainsFunc(r.Spec.Features, func(f job.Feature) bool { return f.Ignore != "" && slices.Contains(f.Columns(), name) })
+	return r.Fitted == nil && slices.ContainsFunc(r.Spec.Features, func(f job.Feature) bool {
+		return f.Ignore != "" && slices.Contains(f.Columns(), name)
+	})
 }
 
 // SpecFor returns Spec for data with some columns. For test data, it leaves out the ignored columns that are not there.
@@ -104,6 +106,7 @@ func (r *Request) LabelBits() int {
 	return 64
 }
 
+// VWBits returns the number of bits to which the feature names of vw rows are hashed.
 func (r *Request) VWBits() int {
 	if h := r.Spec.Hash; h != nil {
 		return h.Bits
@@ -111,10 +114,13 @@ func (r *Request) VWBits() int {
 	return vw.DefaultBits
 }
 
+// NewVWParser returns a parser of vw rows with the request's settings.
 func (r *Request) NewVWParser() vw.Parser {
-	return vw.Parser{Bits: r.VWBits(), Unlabeled: r.Unlabeled, Skips: !r.Unlabeled && r.Spec.Rules.Has(compat.SkipsUnlabeled)}
+	return vw.Parser{Bits: r.VWBits(), Unlabeled: r.Unlabeled, Skips: !r.Unlabeled &&
+		r.Spec.Rules.Has(compat.SkipsUnlabeled)}
 }
 
+// NewCSVParser returns a parser of csv rows with the request's settings. The caller adds those of the file.
 func (r *Request) NewCSVParser() csv.Parser {
 	return csv.Parser{Named: len(r.Columns) > 0}
 }

@@ -124,8 +124,8 @@ func isUnchanged(f job.Feature, column string) bool {
 		cmp.Or(f.Scale, 1) == 1
 }
 
-// CheckWideLabels returns an error if labels are needed, but the first rows of a wide file have none. A column that the job
-// does not name is an id and no label, if its values are distinct, and it is named like one or counts the rows.
+// CheckWideLabels returns an error if labels are needed, but the first rows of a wide file have none. A column that the
+// job does not name is an id and no label, if its values are distinct, and it is named like one or counts the rows.
 func (r *Request) CheckWideLabels(w vectorcell.WideColumns, path string, labels []float32) error {
 	if w.Vector == "" || r.Unlabeled || r.Spec.Target == fitting.NoTarget && !r.Evaluation {
 		return nil

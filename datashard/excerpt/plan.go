@@ -19,11 +19,17 @@ const Runs = 32
 // Limit is the size up to which a dataset is read whole. An excerpt has about a quarter of it.
 // WideCells, unless it is 0, takes the place of Cells for a table of over 100 columns, as far as that leaves an
 // excerpt of 1,000 rows.
-type Limit struct{ Rows, Cells, WideCells, Bytes int64 }
+type Limit struct {
+	Rows      int64
+	Cells     int64 // rows times columns
+	WideCells int64
+	Bytes     int64 // of text after decompression, or of typed files as they are stored
+}
 
 // rows returns the limit for rows of some width.
 func (l Limit) rows(columns, rowBytes int64) int64 {
-	const wideColumns, leastRows = 100, 4000
+	const wideColumns = 100
+	const leastRows = 4000 // of which an excerpt has a quarter
 	if l.WideCells > 0 && columns > wideColumns {
 		l.Cells = min(l.Cells, max(l.WideCells, leastRows*columns))
 	}
@@ -36,8 +42,8 @@ var ErrNoExcerpt = errors.New("datashard: the data has no excerpt")
 // Plan describes the part of a dataset that OpenExcerpt reads. Its unit is the row for typed files, and the
 // stored byte for text.
 type Plan struct {
-	heads  *fileheader.Reader // finds where the rows of a text file begin
-	access *objectstore.Access
+	heads  *fileheader.Reader  // finds where the rows of a text file begin
+	access *objectstore.Access // opens the files
 
 	total     int64        // the units of the dataset
 	covered   atomic.Int64 // those that have been read
@@ -55,9 +61,10 @@ func NewPlan(heads *fileheader.Reader, access *objectstore.Access, progress func
 	return &Plan{heads: heads, access: access, progress: progress}
 }
 
-// Choose sets the runs of the files, and returns those that have some. It closes the others, and reuses the slice. ShapeOf
-// reads the footer of a typed file. After an error, such as ErrNoExcerpt, all files are still open.
-func (e *Plan) Choose(ctx context.Context, files []location.File, limit Limit, shapeOf ShapeFunc) (_ []location.File, err error) {
+// Choose sets the runs of the files, and returns those that have some. It closes the others, and reuses the slice.
+// ShapeOf reads the footer of a typed file. After an error, such as ErrNoExcerpt, all files are still open.
+func (e *Plan) Choose(ctx context.Context, files []location.File, limit Limit,
+	shapeOf ShapeFunc) (_ []location.File, err error) {
 	if e.heads.Stored.Columnar != nil {
 		err = e.planRowRuns(ctx, files, limit, shapeOf)
 	} else {

@@ -23,7 +23,8 @@ import (
 // planTextRuns places the runs of text files by their stored bytes. The beginning of the largest file tells how many
 // rows these have.
 func (e *Plan) planTextRuns(ctx context.Context, files []location.File, limit Limit) error {
-	const probeBytes, leastRunBytes = 4 << 20, 1 << 10
+	const probeBytes = 4 << 20 // of text, from which the size of a row is estimated
+	const leastRunBytes = 1 << 10
 	e.total = location.StoredBytes(files)
 	if !e.heads.Stored.HasLines() || e.total <= max(limit.Rows, 4*Runs*leastRunBytes) {
 		return ErrNoExcerpt
@@ -53,7 +54,8 @@ func (e *Plan) planTextRuns(ctx context.Context, files []location.File, limit Li
 	placeRuns(files, sizes, e.total, e.runLength)
 	for i, f := range files {
 		// Of many compressed files only the last is read through, and the runs of the others move to their beginnings.
-		const manyFiles, depth = 8, 16 << 20
+		const manyFiles = 8
+		const depth = 16 << 20 // the stored bytes within which their runs then begin
 		if t.sequential && len(files) >= manyFiles && i < len(files)-1 && f.Stored > depth {
 			for k, r := range f.Runs {
 				from := r.From / (1 + f.Stored/depth)
@@ -153,7 +155,8 @@ func (t *runReader) readHead(heads *fileheader.Reader) (err error) {
 	}
 	first := text[:min(len(text), fileheader.HeadBytes)]
 	cut = cut || len(first) < len(text)
-	layout, _, err := heads.LayoutOf(fileheader.CSVHead{Text: rawfile.EndLine(first), Cut: cut, Separator: heads.ExpectedSeparator(first)})
+	layout, _, err := heads.LayoutOf(fileheader.CSVHead{Text: rawfile.EndLine(first), Cut: cut,
+		Separator: heads.ExpectedSeparator(first)})
 	t.begin = len(t.head) - len(text) + min(layout.Next, len(text))
 	t.parser = csv.Parser{Dialect: layout.Dialect, Columns: layout.Columns}
 	return err
@@ -197,7 +200,8 @@ func (e *Plan) OpenRuns(ctx context.Context, p location.File, spooler *spool.Spo
 // synchronize returns lines from the beginning of a row on. They may begin inside a quoted cell, where the parser finds
 // false rows. It has recovered once several rows in succession have the right number of cells.
 func (t *runReader) synchronize(text []byte) []byte {
-	const streak, attempts = 16, 4
+	const streak = 16 // rows in succession
+	const attempts = 4
 	if t.parser.Quotes == csv.Plain || bytes.IndexByte(text, '"') < 0 {
 		return text
 	}

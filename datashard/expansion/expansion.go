@@ -13,13 +13,19 @@ import (
 	"parley/internal/rows/batch"
 )
 
+// A row whose weight is a count is replaced by copies, each of which may stand for several counts. More copies come
+// closer to the single observations, and take longer to train on. If the counts add up to enough, these are the least
+// numbers.
 const (
-	// A row whose weight is a count is replaced by copies, each of which may stand for several counts. If the counts
-	// add up to enough, there are at least minCopies copies in total, and at least copiesPerRow per row on average.
-	minCopies, copiesPerRow = 1 << 18, 4
-	// Copies are shuffled within a group of shards. A dataset within these bounds is a single group, and in a larger
-	// one each shard is its own group.
-	GroupRows, groupNonzeros = 1 << 20, 1 << 24
+	minCopies    = 1 << 18 // in total
+	copiesPerRow = 4       // on average
+)
+
+// Copies are shuffled within a group of shards, which is held in memory. A dataset within these bounds is a single
+// group, and in a larger one each shard is its own group.
+const (
+	GroupRows     = 1 << 20
+	groupNonzeros = 1 << 24
 )
 
 // Dataset has the rows whose weights are counts. datashard.Loader implements it.
@@ -134,12 +140,12 @@ func Sample(ctx context.Context, data Dataset, dst *batch.CSR, e *plan.Expansion
 
 // Rows loads the shards of an expansion. It is safe for concurrent use.
 type Rows struct {
-	data     Dataset
-	manifest *plan.Manifest // expanded
-	starts   []int64        // the first row of each group
-	cache    *rowcache.Cache
-	recent   atomic.Pointer[expandedGroup]
-	first    sync.Once
+	data     Dataset                       // the rows before they are repeated
+	manifest *plan.Manifest                // expanded
+	starts   []int64                       // the first row of each group
+	cache    *rowcache.Cache               // has the shards of the expanded manifest
+	recent   atomic.Pointer[expandedGroup] // the group that was expanded last, or nil
+	first    sync.Once                     // expands the first group
 }
 
 // NewRows returns the rows of the Expansion in the data's manifest. It keeps up to cacheBytes of them in memory.
@@ -151,7 +157,7 @@ func NewRows(data Dataset, cacheBytes int64) *Rows {
 	return x
 }
 
-// Load is like Loader.Load, for a shard of the expanded manifest.
+// Load is like datashard.Loader.Load, for a shard of the expanded manifest.
 func (x *Rows) Load(ctx context.Context, id param.ShardID, _ *batch.RowBuffer) (*batch.CSR, error) {
 	// Expand the first group only once, since all workers start with it and it may be large. An error is ignored here,
 	// because the load below meets it again.

@@ -53,13 +53,18 @@ func Named(name string) *Spec { return formats[name] }
 // Names returns the names of all formats, in order.
 func Names() []string { return slices.Sorted(maps.Keys(formats)) }
 
-// Typed is that of the decoded rows of Parquet and Arrow tables: see typed.go.
+// Typed is that of the decoded rows of Parquet and Arrow tables: see BlockRows.
 var Typed = &Spec{Name: "typed"}
 
-// The rows of Parquet and Arrow tables are decoded once, and kept as a sequence of blocks (table.Batch.AppendBlock). A
-// shard is read as the whole blocks that it overlaps, so a block has up to BlockRows rows. Data that is read in order
-// has up to LongBlockRows, since each value of a block's dictionaries is formatted, counted and looked up only once.
-const BlockRows, LongBlockRows = 512, 1 << 15
+// The rows of Parquet and Arrow tables are decoded once, and kept as a sequence of blocks (table.Batch.AppendBlock).
+const (
+	// BlockRows is the usual limit on the rows of a block. It is small, since a shard is read as the whole blocks that
+	// it overlaps.
+	BlockRows = 512
+	// LongBlockRows is the limit for data that is read in order. Long blocks pay there, since each value of a block's
+	// dictionaries is formatted, counted and looked up only once.
+	LongBlockRows = 1 << 15
+)
 
 // SparseText tells how sparse rows are written as libsvm text.
 func SparseText(s columnar.Schema) (base libsvm.Base, weighted bool) {

@@ -10,20 +10,22 @@ import (
 
 // Set tells which rows of the training data a job has held out. Rows are numbered as in its manifest.
 type Set struct {
-	// FirstFile and EndFile enclose the files that have held-out rows, and FirstRow is the first row of these files.
-	// After a split by time, they are usually a small part of the data.
-	FirstFile, EndFile int
-	FirstRow           int64
+	// FirstFile is the first of the files that have held-out rows. After a split by time, these are usually a small
+	// part of the data.
+	FirstFile int
+	EndFile   int   // the file after the last of them
+	FirstRow  int64 // the first row of FirstFile
 
-	manifest *plan.Manifest
-	fraction float64
-	fold     int
-	held     [][]uint64 // under data.split, a bit for each row of each shard; nil for a shard without held-out rows
+	manifest *plan.Manifest // of the training data
+	fraction float64        // data.holdout
+	fold     int            // data.fold
+	held     [][]uint64     // under data.split, a bit for each row of each shard; nil for a shard without held-out rows
 }
 
 // Find finds the held-out rows of a dataset. fraction and fold are data.holdout and data.fold. Under data.split it
 // calls readFolds concurrently, which returns the fold of each row of a shard.
-func Find(ctx context.Context, m *plan.Manifest, fraction float64, fold int, readFolds func(context.Context, plan.Shard) ([]uint8, error)) (*Set, error) {
+func Find(ctx context.Context, m *plan.Manifest, fraction float64, fold int,
+	readFolds func(context.Context, plan.Shard) ([]uint8, error)) (*Set, error) {
 	h := &Set{EndFile: len(m.Files), manifest: m, fraction: fraction, fold: fold}
 	if m.Folds == nil {
 		return h, nil

@@ -12,16 +12,16 @@ import (
 	"parley/internal/rows/table"
 )
 
-// errNeedsLoader says that a Reader cannot use the rows. Reading them with a Loader gives a detailed error.
+// errNeedsLoader says that a Reader cannot use the rows. Reading them with a datashard.Loader gives a detailed error.
 var errNeedsLoader = errors.New("the rows are not a single batch of valid rows of the model")
 
-// Reader computes a model's features for a few unlabeled rows in memory. It gives the same features as a Loader,
-// but skips the listing and the scan, which would dominate the time for so few rows. Only one goroutine at a time may
-// use it.
+// Reader computes a model's features for a few unlabeled rows in memory. It gives the same features as a
+// datashard.Loader, but skips the listing and the scan, which would dominate the time for so few rows. Only one
+// goroutine at a time may use it.
 type Reader struct {
 	Transform *feature.Transform // nil if rows are used unchanged
 
-	fields  []columnar.Field
+	fields  []columnar.Field // the columns of the last rows
 	applier *feature.Applier // bound to fields
 }
 

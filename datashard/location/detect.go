@@ -11,6 +11,8 @@ import (
 	"parley/internal/storage/partition"
 )
 
+// DetectFormat returns the format of the files that were found at a path: from their names, else from the first one's
+// content, else from the path. The fallback is libsvm.
 func DetectFormat(ctx context.Context, path string, found []File, access *objectstore.Access) (string, error) {
 	if objectstore.IsURL(path) && len(found) > 1 && areDocuments(ctx, found, access) {
 		return job.Documents, nil

@@ -21,17 +21,21 @@ import (
 
 // In the format documents a file is a row. Consecutive files form a group, which the rest of the package treats as
 // one file of typed rows, so that manifests stay small. A group ends at either of these limits.
-const groupFiles, groupBytes = 2048, 4 << 20
+const (
+	groupFiles = 2048
+	groupBytes = 4 << 20
+)
 
 // Document is a file with its slash-separated path below the root of the dataset.
 type Document struct {
 	File
-	Name string
+	Name string // is the value of the column path
 }
 
-// DocumentGroups returns the documents at a path in groups, and warnings about the files that are skipped. It is an error
-// if there are none.
-func DocumentGroups(ctx context.Context, path string, access *objectstore.Access) (groups []File, skipped []param.Warning, err error) {
+// DocumentGroups returns the documents at a path in groups, and warnings about the files that are skipped. It is an
+// error if there are none.
+func DocumentGroups(ctx context.Context, path string,
+	access *objectstore.Access) (groups []File, skipped []param.Warning, err error) {
 	found, root, skipped, err := findDocuments(ctx, path, access)
 	if err != nil {
 		return nil, nil, err
@@ -56,7 +60,8 @@ func DocumentGroups(ctx context.Context, path string, access *objectstore.Access
 }
 
 // findDocuments returns the files at a path, and the prefix of their paths that is not part of their names.
-func findDocuments(ctx context.Context, path string, access *objectstore.Access) (found []File, root string, skipped []param.Warning, err error) {
+func findDocuments(ctx context.Context, path string,
+	access *objectstore.Access) (found []File, root string, skipped []param.Warning, err error) {
 	if u := access.Uploaded(path); u != nil {
 		return uploadLocations(u), documentRoot(u), u.Warnings, nil
 	}

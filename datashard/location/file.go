@@ -15,20 +15,21 @@ import (
 
 // File says where a file of a dataset is, and what its partition values are.
 type File struct {
-	Path               string             // or the name of the object
-	Object             objectstore.Object // nil for a file of this machine
-	Keys               []string           // of the partition directories on the way to it
-	Values             []string
-	AllKeys, AllValues []string       // also those that are not selected
-	Partition          partition.Path // by which it was selected
-	Whole              partition.Path // all key=value directories of its path
-	Empty              bool           // has no bytes
-	Stored             int64          // its size; 0 if that is not known
-	Stamp              Stamp
-	Queries            *File          // has the sizes of the groups of libsvm rows; nil unless they are read
-	Part               *lake.DataFile // of a table; nil for all other files
-	Documents          []Document     // if this is a group of them, and not a file
-	Runs               []columnar.Run // its part of an excerpt, in rows or stored bytes; nil for all of the file
+	Path      string             // or the name of the object
+	Object    objectstore.Object // nil for a file of this machine
+	Keys      []string           // of the partition directories on the way to it
+	Values    []string           // parallel to Keys
+	AllKeys   []string           // Keys with those that are not selected
+	AllValues []string           // parallel to AllKeys
+	Partition partition.Path     // by which it was selected
+	Whole     partition.Path     // all key=value directories of its path
+	Empty     bool               // has no bytes
+	Stored    int64              // its size; 0 if that is not known
+	Stamp     Stamp              // of a local file when it was listed; zero if it is not known
+	Queries   *File              // has the sizes of the groups of libsvm rows; nil unless they are read
+	Part      *lake.DataFile     // of a table; nil for all other files
+	Documents []Document         // if this is a group of them, and not a file
+	Runs      []columnar.Run     // its part of an excerpt, in rows or stored bytes; nil for all of the file
 }
 
 func localFile(name string) File {
@@ -104,6 +105,7 @@ func StoredBytes(files []File) (n int64) {
 	return n
 }
 
+// Close closes the remote objects of some files.
 func Close(found []File) {
 	for _, p := range found {
 		if p.Object != nil {

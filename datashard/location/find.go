@@ -100,7 +100,8 @@ func (r *resolver) resolve(ctx context.Context, path string) ([]File, error) {
 	case err == nil && info.IsDir():
 		return r.inDirectory(path)
 	case err == nil && !info.Mode().IsRegular():
-		return nil, param.Errorf(param.Invalid, "%s: is not a regular file: the data is read more than once, so copy it to a file", path)
+		return nil, param.Errorf(param.Invalid, "%s: is not a regular file: the data is read more than once, so copy "+
+			"it to a file", path)
 	case err == nil:
 		return locationsOf("", []string{path})
 	case errors.Is(err, fs.ErrNotExist) && strings.ContainsAny(path, "*?["):
@@ -134,7 +135,8 @@ func (r *resolver) inDirectory(path string) ([]File, error) {
 		return nil, rawfile.OpenError(path, err)
 	}
 	if len(names) == 0 {
-		return nil, param.Errorf(param.Invalid, "%s: the directory holds no data files (hidden files and subdirectories that are not named key=value are ignored): add data files, or give a file or a glob", path)
+		return nil, param.Errorf(param.Invalid, "%s: the directory holds no data files (hidden files and "+
+			"subdirectories that are not named key=value are ignored): add data files, or give a file or a glob", path)
 	}
 	return locationsOf(path, names)
 }
@@ -156,7 +158,8 @@ func (r *resolver) matches(pattern string) ([]File, error) {
 		if err != nil {
 			return nil, rawfile.OpenError(name, err)
 		}
-		if base := filepath.Base(name); info.Mode().IsRegular() && (!datafile.IsSidecar(base) || strings.HasPrefix(base, shown)) {
+		if base := filepath.Base(name); info.Mode().IsRegular() && (!datafile.IsSidecar(base) ||
+			strings.HasPrefix(base, shown)) {
 			names = append(names, name)
 		}
 	}
@@ -203,10 +206,12 @@ func SameKeys(all []File) ([]File, error) {
 	for _, p := range all {
 		for i, key := range p.Keys {
 			if slices.Contains(p.Keys[:i], key) {
-				return nil, param.Errorf(param.Invalid, "%s: two directories have the partition key %s: rename one of them", p.Path, table.Quote(key))
+				return nil, param.Errorf(param.Invalid, "%s: two directories have the partition key %s: "+
+					"rename one of them", p.Path, table.Quote(key))
 			}
 			if !utf8.ValidString(key + p.Values[i]) {
-				return nil, param.Errorf(param.Invalid, "%s: the name of the directory %s is not UTF-8: rename it", p.Path, table.Quote(key+"="+p.Values[i]))
+				return nil, param.Errorf(param.Invalid, "%s: the name of the directory %s is not UTF-8: rename it",
+					p.Path, table.Quote(key+"="+p.Values[i]))
 			}
 		}
 	}
@@ -218,6 +223,7 @@ func SameKeys(all []File) ([]File, error) {
 	return all, nil
 }
 
+// CheckSameKeys returns an error unless the file name has the same partition keys as the first file.
 func CheckSameKeys(name string, keys []string, first string, firstKeys []string) error {
 	if slices.Equal(keys, firstKeys) {
 		return nil

@@ -24,8 +24,9 @@ func cachingEnds(f File, cache objectstore.Cache) io.ReaderAt {
 
 // ReadAt implements io.ReaderAt.
 func (e objectEnds) ReadAt(p []byte, at int64) (int, error) {
+	const mostBytes = 1 << 20 // of a read that is cached
 	// A footer is followed by its length and a signature, which take 8 bytes in Parquet and 10 in Arrow.
-	const mostBytes, trailerBytes = 1 << 20, 10
+	const trailerBytes = 10
 	o := e.file.Object
 	if len(p) == 0 || len(p) > mostBytes || at > 0 && at+int64(len(p)) < o.Size()-trailerBytes {
 		return o.ReadAt(p, at)

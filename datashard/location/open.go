@@ -26,7 +26,8 @@ func OpenStored(p File, access *objectstore.Access) (*rawfile.File, *compression
 	return f, codec, f.OpenLocal(access.Open)
 }
 
-// Stream returns a sequential reader of the stored bytes of f, which is the open file of p, and a function that closes it.
+// Stream returns a sequential reader of the stored bytes of f, which is the open file of p, and a function that closes
+// it.
 func (p *File) Stream(ctx context.Context, f *rawfile.File) (io.Reader, func()) {
 	if p.Object != nil {
 		r := p.Object.Stream(ctx)
@@ -35,7 +36,8 @@ func (p *File) Stream(ctx context.Context, f *rawfile.File) (io.Reader, func()) 
 	return io.NewSectionReader(f.At, 0, f.Size), func() {}
 }
 
-// DetectCodec detects compression by the content of f, which is the open file of p. It skips URLs with a known suffix, to save a request.
+// DetectCodec detects compression by the content of f, which is the open file of p. It skips URLs with a known suffix,
+// to save a request.
 func (p *File) DetectCodec(f *rawfile.File) (*compression.Codec, error) {
 	if p.Object != nil && objectstore.IsURL(p.Path) && job.FormatOf(p.Path) != "" {
 		return nil, nil

@@ -28,7 +28,8 @@ func TakeQueryFiles(files []File) (rest []File, taken map[string]File) {
 
 // AttachQueryFiles gives each libsvm file of the dataset at a path its query file, if it has one. It removes those
 // that it uses from listed.
-func AttachQueryFiles(ctx context.Context, path string, files []File, listed map[string]File, access *objectstore.Access) {
+func AttachQueryFiles(ctx context.Context, path string, files []File, listed map[string]File,
+	access *objectstore.Access) {
 	for i := range files {
 		f := &files[i]
 		sizes, found := listed[f.Path+querySuffix]

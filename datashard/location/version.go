@@ -8,9 +8,10 @@ import (
 
 // Stamp identifies a version of a local file without reading it. The zero value means unknown.
 type Stamp struct {
-	Device, Inode uint64
-	Size          int64
-	Changed       int64 // the ctime in nanoseconds, which programs cannot forge
+	Device  uint64 // of the file system
+	Inode   uint64 // within it
+	Size    int64  // in bytes
+	Changed int64  // the ctime in nanoseconds, which programs cannot forge
 }
 
 // datedObject is an Object whose store says which version it is. Both results may be zero: see source.Object.
@@ -26,7 +27,7 @@ type objectVersion struct {
 }
 
 // Version returns what identifies the content of a file in the keys of the cache, or nil if nothing does. changed is
-// the time of its last change if the version relies on a clock, for BlockCache.Recall.
+// the time of its last change if the version relies on a clock, for objectstore.Cache.Recall.
 func (f *File) Version() (version any, changed time.Time) {
 	if f.Stamp != (Stamp{}) {
 		return f.Stamp, time.Unix(0, f.Stamp.Changed)
@@ -60,7 +61,10 @@ func (f *File) IsUnchanged() bool {
 
 // Local files below tinyBytes are not cached if there are more than fewFiles: scanning them is faster than caching the
 // results.
-const fewFiles, tinyBytes = 16, 256 << 10
+const (
+	fewFiles  = 16
+	tinyBytes = 256 << 10
+)
 
 // IsCacheable reports whether what is made of a file may be cached under its version. files is the number
 // of files in its dataset.

@@ -13,15 +13,15 @@ import (
 	"parley/internal/param"
 )
 
-// File gives random access to the bytes of one data file, which are either in mem or read through at.
+// File gives random access to the bytes of one data file, which are either in Memory or read through At.
 type File struct {
-	Path   string // or URL, as messages name it
-	Size   int64
-	Memory []byte
-	At     io.ReaderAt
-	Closer io.Closer // nil where nothing is to be closed
-	Begin  int64     // the offset of the first row, after a byte order mark and a header
-	Cached bool      // at is a file of the cache
+	Path   string      // or URL, as messages name it
+	Size   int64       // in bytes
+	Memory []byte      // all of the bytes, if At is nil
+	At     io.ReaderAt // nil if the bytes are in Memory
+	Closer io.Closer   // nil where nothing is to be closed
+	Begin  int64       // the offset of the first row, after a byte order mark and a header
+	Cached bool        // at is a file of the cache
 }
 
 // OpenLocal makes f read the local file at its path, which open opens.
@@ -41,6 +41,7 @@ func (f *File) OpenLocal(open func(path string) (*os.File, error)) error {
 	return nil
 }
 
+// Close releases the file.
 func (f *File) Close() error {
 	if f.Closer == nil {
 		return nil
@@ -62,9 +63,11 @@ func (f *File) View(buf *[]byte, from, to int64) ([]byte, error) {
 		return *buf, nil
 	}
 	if errors.Is(err, io.EOF) {
-		return nil, param.Errorf(param.Corrupt, "%s: was truncated after it was opened: do not modify it while a job reads it, and restart the job", f.Path)
+		return nil, param.Errorf(param.Corrupt, "%s: was truncated after it was opened: do not modify it while a job "+
+			"reads it, and restart the job", f.Path)
 	}
-	if kind := param.KindOf(err); kind == param.Corrupt || kind == param.Invalid { // a remote object's error is more specific
+	// A remote object's error is more specific.
+	if kind := param.KindOf(err); kind == param.Corrupt || kind == param.Invalid {
 		return nil, err
 	}
 	return nil, OpenError(f.Path, err)

@@ -14,13 +14,15 @@ type Limits struct {
 	Block int64
 	// Split is the size from which a file is divided into splits.
 	Split int64
-	// Bomb is the size up to which a file may decompress whatever its compression ratio. Beyond it, spool.bombRatio applies.
+	// Bomb is the size up to which a file may decompress whatever its compression ratio. Beyond it, package spool's
+	// ratio applies.
 	Bomb int64
 }
 
 // MaxRowBytes is the length of the longest line or record of text that is read.
 const MaxRowBytes = 64 << 20
 
+// DefaultLimits are the limits of all datasets outside tests.
 var DefaultLimits = Limits{Chunk: 256 << 10, Line: MaxRowBytes, Block: 512 << 10, Split: 16 << 20, Bomb: 1 << 30}
 
 // LongRowError is the error of a row beyond the limit of longest bytes. quoted says that it may have several lines.

@@ -15,9 +15,9 @@ const lookahead = 16 << 10
 // Lines is a sequence of complete lines of a file. Its text is that of the file from offset on,
 // with a newline added if the file's last line has none.
 type Lines struct {
-	Text    []byte
-	Offset  int64
-	TooLong bool // the row that follows the text is longer than allowed
+	Text    []byte // may be in the buffer of the read
+	Offset  int64  // of Text in the file
+	TooLong bool   // the row that follows the text is longer than allowed
 }
 
 // Read sets l to the lines that begin in [lo, hi), stopping at one that exceeds longest. Consecutive chunks therefore
@@ -88,9 +88,10 @@ func EndLine(text []byte) []byte {
 	return text
 }
 
-// EachChunk calls do with the lines of a split, a chunk at a time. cuts are the chunk boundaries of a file with quotes, or
-// nil if every newline ends a row. The text is valid during the call.
-func (f *File) EachChunk(ctx context.Context, id plan.SplitID, cuts []int64, sizes *Limits, do func(Lines) error) error {
+// EachChunk calls do with the lines of a split, a chunk at a time. cuts are the chunk boundaries of a file with quotes,
+// or nil if every newline ends a row. The text is valid during the call.
+func (f *File) EachChunk(ctx context.Context, id plan.SplitID, cuts []int64, sizes *Limits,
+	do func(Lines) error) error {
 	var lines Lines
 	var buffer []byte
 	for _, read := range f.Chunks(id, cuts, sizes) {

@@ -13,7 +13,7 @@ import (
 
 // Cache is an LRU cache of parsed shards, bounded in bytes. It is safe for concurrent use.
 type Cache struct {
-	limit int64
+	limit int64 // in bytes
 	mu    struct {
 		sync.Mutex
 		bytes   int64
@@ -31,6 +31,8 @@ type entry struct {
 	used *list.Element
 }
 
+// New returns an empty cache of up to limit bytes. With a limit of 0 or less, it only lets concurrent callers share a
+// load.
 func New(limit int64) *Cache {
 	c := &Cache{limit: limit}
 	c.mu.entries = map[int]*entry{}
@@ -121,8 +123,8 @@ func compacted[T any](s []T) []T {
 	return s
 }
 
-// Audit returns how many bytes the cached rows take, and the limit on them. The error says that the cache has broken one of
-// its invariants. No load may be in progress. Tests call it.
+// Audit returns how many bytes the cached rows take, and the limit on them. The error says that the cache has broken
+// one of its invariants. No load may be in progress. Tests call it.
 func (c *Cache) Audit() (used, limit int64, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -25,9 +25,9 @@ type Filter struct {
 	Progress   func()             // is called after each chunk of text
 }
 
-// Counts is what Source.Where has found in a split.
+// Counts is what the condition has found in a split.
 type Counts struct {
-	Excluded int64  `json:",omitempty"`
+	Excluded int64  `json:",omitempty"` // the rows that do not match
 	Has      []bool `json:",omitempty"` // whether the file has each column of the condition
 }
 
@@ -43,15 +43,18 @@ func Parse(path, text string, f *format.Spec) (*condition.Untyped, error) {
 	return where, nil
 }
 
+// NoColumnsError returns the error for a condition on data without named columns.
 func NoColumnsError(path string) error {
 	return param.Errorf(param.Invalid, "%s: has no named columns, so its rows cannot be filtered: remove where", path)
 }
 
+// NoSuchColumnError returns the error for a condition on a column that is not among the given ones.
 func NoSuchColumnError(path, name string, columns []string) error {
-	return param.Errorf(param.Invalid, "%s: where: there is no column %s%s: correct the condition", path, table.Quote(name), columnuse.ColumnsHint(columns))
+	return param.Errorf(param.Invalid, "%s: where: there is no column %s%s: correct the condition", path,
+		table.Quote(name), columnuse.ColumnsHint(columns))
 }
 
-// rowFilter applies Source.Where to the batches of one file.
+// rowFilter applies the condition to the batches of one file.
 type rowFilter struct {
 	*condition.Matcher
 	Counts
@@ -93,7 +96,8 @@ func (wf *Filter) newRowFilter(file *location.File, columns []string) *rowFilter
 
 // matcher returns the Matcher of the condition for columns with these names and notations.
 func (wf *Filter) matcher(names []string, read map[string]cell.Reading) *condition.Matcher {
-	return wf.Where.Matcher(names, condition.Notation{Missing: wf.Policy.Spec.Missing, Read: read, NoNull: wf.Stored.Quotes})
+	return wf.Where.Matcher(names, condition.Notation{Missing: wf.Policy.Spec.Missing, Read: read,
+		NoNull: wf.Stored.Quotes})
 }
 
 // pass returns the rows of a batch that match, given its columns of want. Bad rows pass, so that they are

@@ -38,7 +38,8 @@ type textFilter struct {
 
 // Text returns the text of the rows of a file that match. h is its header, and f its content, which it does not
 // close.
-func (wf *Filter) Text(ctx context.Context, file *location.File, h *fileheader.Header, f *rawfile.File, spooler *spool.Spooler) (_ *rawfile.File, _ Counts, err error) {
+func (wf *Filter) Text(ctx context.Context, file *location.File, h *fileheader.Header, f *rawfile.File,
+	spooler *spool.Spooler) (_ *rawfile.File, _ Counts, err error) {
 	t := &textFilter{dataset: wf, header: h, data: f, lines: h.Lines}
 	var cuts []int64
 	if wf.Stored.Quotes {
@@ -60,7 +61,8 @@ func (t *textFilter) prepareCSV(ctx context.Context, file *location.File) (cuts 
 	if i := slices.Index(t.Has, false); i >= 0 && t.dataset.SingleFile { // checkFiltered checks several files
 		return nil, NoSuchColumnError(file.Path, t.dataset.Where.Names[i], h.AllColumns.Names)
 	}
-	t.csv = &csv.Parser{Dialect: h.Dialect, Columns: h.Cells, Want: buffer.Map(t.want, fileheader.CellOrder(h.AllColumns.Cells).Of)}
+	t.csv = &csv.Parser{Dialect: h.Dialect, Columns: h.Cells, Want: buffer.Map(t.want,
+		fileheader.CellOrder(h.AllColumns.Cells).Of)}
 	// bad rows pass, so that the scan counts these lines
 	t.csv.Header = h.Pattern
 	t.csv.RejectsRepeats = true
@@ -71,7 +73,9 @@ func (t *textFilter) prepareCSV(ctx context.Context, file *location.File) (cuts 
 // prepareJSON sets up the filter for jsonl. Any line may have any field, so every name in the condition that is not a
 // partition key is treated as one.
 func (t *textFilter) prepareJSON(file *location.File) {
-	fields := slices.DeleteFunc(slices.Clone(t.dataset.Where.Names), func(name string) bool { return slices.Contains(file.AllKeys, name) })
+	fields := slices.DeleteFunc(slices.Clone(t.dataset.Where.Names), func(name string) bool {
+		return slices.Contains(file.AllKeys, name)
+	})
 	t.rowFilter = t.dataset.newRowFilter(file, fields)
 	t.jsonl = jsonl.Parser{Want: fields, Arrays: true}
 	if t.dataset.Policy.MatchesNames {
@@ -162,7 +166,8 @@ func (t *textFilter) copyChunk(w *bufio.Writer, text []byte) error {
 func (t *textFilter) noteFields(text []byte) {
 	for i, has := range t.Has {
 		if !has {
-			t.Has[i] = t.cells[i].CountMissing() < int64(t.batch.Rows) || bytes.Contains(text, []byte(`"`+t.dataset.Where.Names[i]+`":`))
+			t.Has[i] = t.cells[i].CountMissing() < int64(t.batch.Rows) ||
+				bytes.Contains(text, []byte(`"`+t.dataset.Where.Names[i]+`":`))
 		}
 	}
 }

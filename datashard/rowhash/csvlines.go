@@ -14,7 +14,7 @@ import (
 // CSVLines renders typed rows as csv for the data hash, so its output must never change. It formats each value of a
 // dictionary once, and then assembles the lines without a branch on the kind of a column.
 type CSVLines struct {
-	Numbers NumberEncoding
+	Numbers NumberEncoding // how numbers are written
 
 	columns   []csvColumn
 	cells     []paddedCell // of all columns
@@ -28,14 +28,18 @@ type CSVLines struct {
 	tile            []uint32
 	rows, tileStart int
 
-	// A batch that mostly has plain numbers gains nothing from cells, and they would not fit into the cache. Its lines are
-	// written directly, a tile at a time.
+	// A batch that mostly has plain numbers gains nothing from cells, and they would not fit into the cache. Its lines
+	// are written directly, a tile at a time.
 	direct     *table.Batch // nil for other batches
 	lines      [tileRows][]byte
 	prefetched uint64 // keeps the compiler from removing the reads of prefetch
 }
 
-const tileRows, tileColumns = 32, 8
+// A tile is the part of a batch that is formatted at a time, so that it stays in the processor's cache.
+const (
+	tileRows    = 32
+	tileColumns = 8
+)
 
 // csvColumn says that row i has cells[first+codes[i]].
 type csvColumn struct {
@@ -43,8 +47,8 @@ type csvColumn struct {
 	first int
 }
 
-// paddedCell is a cell with its comma, which one move of a fixed size copies. Its last byte is the length of both. If that
-// is 0, the cell is in CSVLines.long, and this has its offset there (8 bytes) and its length (4 bytes).
+// paddedCell is a cell with its comma, which one move of a fixed size copies. Its last byte is the length of both. If
+// that is 0, the cell is in CSVLines.long, and this has its offset there (8 bytes) and its length (4 bytes).
 type paddedCell [paddedBytes]byte
 
 const paddedBytes = 16
@@ -55,11 +59,14 @@ func (c *paddedCell) size() int { return int(c[paddedBytes-1] % paddedBytes) }
 type NumberEncoding int
 
 const (
+	// AsShortestText writes the shortest decimal text that gives the number again.
 	AsShortestText NumberEncoding = iota
+	// asLegacyText writes the text of the legacy hash.
 	asLegacyText
 	// LongAsBits uses bits only for numbers with more than six decimals, which are ten times slower to format than to
 	// decode.
 	LongAsBits
+	// AllAsBits uses bits for all numbers.
 	AllAsBits
 )
 
@@ -257,7 +264,8 @@ func (w *CSVLines) cellsOf(row int) []uint32 {
 //
 //go:noinline
 func copyPadded(line []byte, n int, row []uint32, cells []paddedCell) (done, end int) {
-	// Where a cell goes depends on the sizes of those before it. Loading four cells first lets their cache misses overlap.
+	// Where a cell goes depends on the sizes of those before it. Loading four cells first lets their cache misses
+	// overlap.
 	i := 0
 	for ; i+4 <= len(row); i += 4 {
 		four := (*[4]uint32)(row[i:])

@@ -50,4 +50,5 @@ func reduce(x uint64) uint64 {
 	return x
 }
 
+// Castagnoli is the table of CRC32C, with which headers and the segments of splits are checked.
 var Castagnoli = crc32.MakeTable(crc32.Castagnoli)

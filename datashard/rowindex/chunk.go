@@ -18,17 +18,17 @@ import (
 
 // Chunk finds the row boundaries in one chunk of a split's text. It is reused for the following chunks.
 type Chunk struct {
-	format *format.Spec
+	format *format.Spec // of the rows
 	csv    csv.Parser
 	vw     vw.Parser
 
-	lines     rawfile.Lines
-	at        table.RowOffsets
-	canonical []byte // the rows' text as the dataset's hash sees it
-	ends      []int  // the end of each row in canonical
-	peek      libsvm.RowPreview
-	labels    LabelCounts
-	quotes    bool // the text has quote characters
+	lines     rawfile.Lines     // the text of the current chunk
+	at        table.RowOffsets  // where its rows begin
+	canonical []byte            // the rows' text as the dataset's hash sees it
+	ends      []int             // the end of each row in canonical
+	peek      libsvm.RowPreview // the labels and zero ids of its libsvm rows
+	labels    LabelCounts       // of its libsvm or vw rows
+	quotes    bool              // the text has quote characters
 	// unlabelled counts the lines that were skipped for lack of a label.
 	unlabelled int64
 
@@ -37,6 +37,7 @@ type Chunk struct {
 	copied []byte       // the memory of canonical, if that is not the text itself
 }
 
+// NewChunk returns a Chunk that finds rows under the format and the quoting of a split.
 func (ts *TextScanner) NewChunk(s *DecodedSplit) *Chunk {
 	c := &Chunk{format: s.Header.Unpacked.FormatOfRows(ts.Stored),
 		vw: ts.Policy.NewVWParser(), csv: ts.Policy.NewCSVParser()}

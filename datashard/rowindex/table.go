@@ -23,10 +23,10 @@ import (
 
 // TableIndex describes the blocks of a split.
 type TableIndex struct {
-	Blocks []blockInfo
-	Bytes  int64  // of the rows as csv
-	Hash   uint64 // the sum of a rowhash.Hash
-	Filter rowfilter.Counts
+	Blocks []blockInfo      // in order
+	Bytes  int64            // of the rows as csv
+	Hash   uint64           // the sum of a rowhash.Hash
+	Filter rowfilter.Counts // what data.where has left out
 }
 
 type blockInfo struct {
@@ -144,7 +144,8 @@ func (w *tableWriter) add(b *table.Batch, to io.Writer) error {
 		w.Bytes += int64(len(line))
 	}
 	w.block = b.AppendBlock(w.block[:0], 0, b.Rows)
-	w.Blocks = append(w.Blocks, blockInfo{int64(b.Rows), int64(len(w.block)), crc32.Checksum(w.block, rowhash.Castagnoli)})
+	w.Blocks = append(w.Blocks, blockInfo{int64(b.Rows), int64(len(w.block)), crc32.Checksum(w.block,
+		rowhash.Castagnoli)})
 	_, err := to.Write(w.block)
 	return err
 }

@@ -19,7 +19,7 @@ import (
 	"parley/internal/plan"
 )
 
-// markBytes is the spacing of the rowMarks that index a split's text. A shard is read from the last mark before it to
+// markBytes is the spacing of the Marks that index a split's text. A shard is read from the last mark before it to
 // the first mark after it.
 const markBytes = 16 << 10
 
@@ -67,7 +67,8 @@ func (ts *TextScanner) Scan(ctx context.Context, id plan.SplitID, opened *OpenSp
 
 // scanTextAs scans a split under one quoting style. cuts are the chunk boundaries of a file with quotes, or nil if
 // every newline ends a row.
-func (ts *TextScanner) scanTextAs(ctx context.Context, id plan.SplitID, opened *OpenSplit, quotes csv.Quotes, cuts []int64) (*DecodedSplit, error) {
+func (ts *TextScanner) scanTextAs(ctx context.Context, id plan.SplitID, opened *OpenSplit, quotes csv.Quotes,
+	cuts []int64) (*DecodedSplit, error) {
 	f := opened.Data
 	s := &DecodedSplit{OpenSplit: opened, Scan: Scan{Header: opened.Header, Quotes: quotes}}
 	t := &textScan{longest: ts.Sizes.Line, id: id, split: s}
@@ -124,7 +125,8 @@ func (t *textScan) add(c *Chunk, quoted bool) error {
 	for n := len(c.at.Starts); n > 0 && needsMark(n-1); {
 		i := sort.Search(n, needsMark)
 		t.advance(c, int(c.at.Starts[i]))
-		t.split.Marks = append(t.split.Marks, Mark{Row: s.Rows + int64(i), Offset: t.offset, Line: s.Lines + int64(c.at.Lines[i])})
+		t.split.Marks = append(t.split.Marks, Mark{Row: s.Rows + int64(i), Offset: t.offset,
+			Line: s.Lines + int64(c.at.Lines[i])})
 	}
 	t.advance(c, len(c.lines.Text))
 	s.Labels.Merge(&c.labels, func(l plan.Label) (int, int64) { return 0, s.Lines + l.Line })

@@ -16,10 +16,7 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// A trainer needs all rows of its keys, which are users of events or groups of a ranking, and these rows may be anywhere
-// in the data. So the trainers shuffle them, in runs of runShards shards. The holder of a run's first row parses it once,
-// keeps the result, and sends each trainer the rows that it asks for. That needs no recovery, since a trainer that does
-// not get them parses the whole run itself.
+// runShards is the number of shards in a run. Longer runs take fewer requests, but more memory for each.
 const runShards = 16
 
 // RunAt returns the rows of the run that begins with one of a dataset's shards.
@@ -34,9 +31,10 @@ type Trainer struct {
 	HasPeers bool   // other trainers hold some of the runs
 }
 
-// EachRun calls load concurrently with each run of a dataset's shards, and with memory that is valid during the call. It
-// returns the first error.
-func (t Trainer) EachRun(ctx context.Context, all plan.Shards, load func(ctx context.Context, run plan.Shard, spare *batch.RowBuffer) error) error {
+// EachRun calls load concurrently with each run of a dataset's shards, and with memory that is valid during the call.
+// It returns the first error.
+func (t Trainer) EachRun(ctx context.Context, all plan.Shards,
+	load func(ctx context.Context, run plan.Shard, spare *batch.RowBuffer) error) error {
 	const requestsPerCore = 4
 	runs := slices.Collect(slices.Chunk(all, runShards))
 	group, ctx := panics.WithContext(ctx)

@@ -12,6 +12,7 @@ type sortedRuns struct {
 	text    *spilledText // nil before the first run
 }
 
+// Add stores a run, and returns a reader of it.
 func (s *sortedRuns) Add(run []byte) (stored io.Reader, err error) {
 	if s.text == nil {
 		s.text, err = new(spillFile).add(s.tempDir)
@@ -24,6 +25,7 @@ func (s *sortedRuns) Add(run []byte) (stored io.Reader, err error) {
 	return stored, err
 }
 
+// Close frees all runs.
 func (s *sortedRuns) Close() {
 	if s.text != nil {
 		_ = s.text.Close() // unlinked already: nothing to save

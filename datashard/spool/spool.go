@@ -15,18 +15,18 @@ import (
 
 // Spooler creates spools. They share its memory budget, and the file to which they spill beyond it.
 type Spooler struct {
-	tempDir  string
-	progress func()
+	tempDir  string       // where the temporary file is created; empty for the system's default
+	progress func()       // is called on every write
 	bomb     int64        // as in rawfile.Limits
 	left     atomic.Int64 // bytes of the budget
-	spill    spillFile
+	spill    spillFile    // the temporary file
 	// exceeded is set by the first spill to disk. Later spools then skip memory, since they would probably fill the
 	// rest of the budget and spill too.
 	exceeded atomic.Bool
 }
 
-// NewSpooler returns a spooler that keeps up to memory bytes in memory, and the rest in a file in tempDir. bomb is the size
-// up to which any file may expand. progress is called on every write.
+// NewSpooler returns a spooler that keeps up to memory bytes in memory, and the rest in a file in tempDir. bomb is the
+// size up to which any file may expand. progress is called on every write.
 func NewSpooler(tempDir string, memory, bomb int64, progress func()) *Spooler {
 	p := &Spooler{tempDir: tempDir, progress: progress, bomb: bomb}
 	p.left.Store(memory)
@@ -45,15 +45,15 @@ func (p *Spooler) tryReserve(n int64) bool {
 // Spool collects decompressed bytes: in memory while the budget lasts, then in the budget's spill
 // file. Memory is charged by capacity.
 type Spool struct {
-	Path   string // of the compressed file
-	shared *Spooler
-	limit  int64 // the largest size allowed
+	Path   string   // of the compressed file
+	shared *Spooler // has the budget
+	limit  int64    // the largest size allowed
 
-	Size  int64
-	full  bool // beyond the limit
-	pages pagedBytes
-	disk  *spilledText
-	out   io.Writer // disk, or a file of the cache; nil while the bytes are in memory
+	Size  int64        // the bytes written so far
+	full  bool         // beyond the limit
+	pages pagedBytes   // the bytes while they are in memory
+	disk  *spilledText // the bytes once they have spilled, or nil
+	out   io.Writer    // disk, or a file of the cache; nil while the bytes are in memory
 }
 
 // DiskError is a failure of the temporary file, as opposed to invalid data.
@@ -86,7 +86,8 @@ func (p *Spooler) NewSpool(path string, size int64) *Spool {
 
 // errTooLarge is the error of a file that decompresses to more than its limit.
 func (s *Spool) errTooLarge() error {
-	return param.Errorf(param.Invalid, "%s: decompresses to more than %d bytes, which is implausible for its size: copy or write it again, or decompress it yourself", s.Path, s.limit)
+	return param.Errorf(param.Invalid, "%s: decompresses to more than %d bytes, which is implausible for its size: "+
+		"copy or write it again, or decompress it yourself", s.Path, s.limit)
 }
 
 // Write implements io.Writer.

@@ -9,8 +9,8 @@ import (
 	"parley/internal/storage/datafile"
 )
 
-// Uploaded is a dataset whose files were uploaded from another machine, as ListUpload listed them. It takes the place
-// of whatever this machine has at that path, and Options.Permit does not apply to it.
+// Uploaded is a dataset whose files were uploaded from another machine, as datashard.ListUpload listed them. It takes
+// the place of whatever this machine has at that path, and Access.Permit does not apply to it.
 type Uploaded struct {
 	job.Upload
 	Files []Object // at least one, named and sorted by their paths on that machine; closing them must have no effect
@@ -31,6 +31,7 @@ func tableRoot(path string) string {
 	return filepath.Clean(cmp.Or(root, path))
 }
 
+// IsDir reports whether the path of the upload is a directory, and not a file or a glob.
 func (u *Uploaded) IsDir() bool {
 	return strings.HasPrefix(u.Files[0].Name(), filepath.Clean(u.Path)+"/")
 }

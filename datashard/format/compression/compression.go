@@ -21,7 +21,7 @@ import (
 
 // Codec is a compression format, chosen by a file's suffix.
 type Codec struct {
-	name string
+	name string // for messages
 	// Open starts reading; the reader may fail later too.
 	Open func(io.Reader) (io.Reader, func(), error)
 	// magics are the possible signatures. Data without one is reported as another format, not as corrupt.
@@ -29,13 +29,18 @@ type Codec struct {
 }
 
 var codecs = map[string]*Codec{
-	".gz":  {name: "gzip", Open: openGzip, magics: []string{"\x1F\x8B"}},
-	".zst": {name: "zstd", Open: openZstd, magics: []string{"\x28\xB5\x2F\xFD", "\x50\x2A\x4D\x18"}}, // a normal and a skippable frame
+	".gz": {name: "gzip", Open: openGzip, magics: []string{"\x1F\x8B"}},
+	// zstd data begins with a normal or a skippable frame.
+	".zst": {name: "zstd", Open: openZstd, magics: []string{"\x28\xB5\x2F\xFD", "\x50\x2A\x4D\x18"}},
 	".bz2": {name: "bzip2", Open: openBzip2, magics: []string{"BZh"}},
 }
 
 // Plain is a codec that changes nothing. It copies uncompressed input without random access to the spool.
-var Plain = &Codec{name: "plain", Open: func(r io.Reader) (io.Reader, func(), error) { return r, func() {}, nil }, magics: []string{""}}
+var Plain = &Codec{
+	name:   "plain",
+	Open:   func(r io.Reader) (io.Reader, func(), error) { return r, func() {}, nil },
+	magics: []string{""},
+}
 
 // begins reports whether head matches one of the codec's signatures, or a prefix of one.
 func (c *Codec) begins(head []byte) bool {
@@ -57,7 +62,8 @@ func BySuffix(path string) (*Codec, error) {
 		suffix = ".tar" + suffix
 	}
 	if unsupported[suffix] || strings.HasPrefix(suffix, ".tar") {
-		return nil, param.Errorf(param.Invalid, "%s: cannot read %s files: decompress it, or recompress it as .gz, .zst or .bz2", path, suffix)
+		return nil, param.Errorf(param.Invalid, "%s: cannot read %s files: decompress it, or recompress it as .gz, "+
+			".zst or .bz2", path, suffix)
 	}
 	return codecs[suffix], nil
 }
@@ -74,7 +80,8 @@ func openZstd(r io.Reader) (io.Reader, func(), error) {
 func openBzip2(r io.Reader) (io.Reader, func(), error) { return bzip2.NewReader(r), func() {}, nil }
 
 // Spool reads all of a compressed file into the spool. It writes through watched, which may stop it with an error.
-func Spool(ctx context.Context, c *Codec, compressed io.Reader, to *spool.Spool, watched io.Writer) (*rawfile.File, error) {
+func Spool(ctx context.Context, c *Codec, compressed io.Reader, to *spool.Spool,
+	watched io.Writer) (*rawfile.File, error) {
 	source := bufio.NewReaderSize(rawfile.WithContext(ctx, compressed), 256<<10)
 	if c == Plain {
 		c = cmp.Or(ByContent(Peek(source)), c)
@@ -108,7 +115,8 @@ func (c *Codec) Explain(path string, err error) error {
 	case errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF):
 		return param.Errorf(param.Invalid, "%s: the %s data is truncated: copy or download it again", path, c.name)
 	case errors.Is(err, bzip2.StructuralError("deprecated randomized files")):
-		return param.Errorf(param.Invalid, "%s: the bzip2 data has randomized blocks, which Spark and Hadoop write for repetitive text and Parley cannot read: decompress it with bunzip2, or write it with gzip", path)
+		return param.Errorf(param.Invalid, "%s: the bzip2 data has randomized blocks, which Spark and Hadoop write "+
+			"for repetitive text and Parley cannot read: decompress it with bunzip2, or write it with gzip", path)
 	}
 	return param.Errorf(param.Invalid, "%s: the %s data is corrupt: copy or download it again (%w)", path, c.name, err)
 }

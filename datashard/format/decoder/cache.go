@@ -14,7 +14,7 @@ import (
 	"parley/internal/plan"
 )
 
-// FileCache is a BlockCache that also keeps decoded splits: see shardcache.Cache.File.
+// FileCache keeps decoded splits on disk: see shardcache.Cache.File.
 type FileCache interface {
 	File(key string, changed time.Time, need int64, write func(io.Writer) error) (f *os.File, size int64, err error)
 }
@@ -88,7 +88,8 @@ func (d *Decoder) writeCached(w io.Writer, c conversion) error {
 // cutIndex decodes and removes the index of writeCached.
 func cutIndex(f *rawfile.File, index any) error {
 	var size uint32
-	if err := binary.Read(io.NewSectionReader(f.At, f.Size-indexSizeBytes, indexSizeBytes), binary.LittleEndian, &size); err != nil {
+	if err := binary.Read(io.NewSectionReader(f.At, f.Size-indexSizeBytes, indexSizeBytes), binary.LittleEndian,
+		&size); err != nil {
 		return err
 	}
 	f.Size -= indexSizeBytes + int64(size)

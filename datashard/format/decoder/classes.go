@@ -29,7 +29,8 @@ func (d *Decoder) numberLabel(ctx context.Context) (func(dst, label []byte) ([]b
 				value, ok = rule.Map["*"]
 			}
 			if !ok {
-				return dst, fmt.Sprintf("label %s is not in data.label.map: add it, or add * for all other labels", table.Quote(label))
+				return dst, fmt.Sprintf("label %s is not in data.label.map: add it, or add * for all other labels",
+					table.Quote(label))
 			}
 			return strconv.AppendFloat(dst, value, 'g', -1, d.Policy.LabelBits()), ""
 		}, nil
@@ -60,7 +61,8 @@ func (d *Decoder) numberLabel(ctx context.Context) (func(dst, label []byte) ([]b
 			ok = true
 		}
 		if !ok {
-			return dst, fmt.Sprintf("label %s is not one of the %d classes of the training data", table.Quote(label), len(d.Classes))
+			return dst, fmt.Sprintf("label %s is not one of the %d classes of the training data", table.Quote(label),
+				len(d.Classes))
 		}
 		return strconv.AppendInt(dst, int64(i), 10), ""
 	}, nil

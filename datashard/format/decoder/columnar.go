@@ -66,7 +66,8 @@ func (d *Decoder) openColumnar(ctx context.Context, f *rawfile.File, id plan.Spl
 }
 
 // openFiltered is openTable for the rows of a file that match, with the lists that the source asks for.
-func (d *Decoder) openFiltered(ctx context.Context, c columnar.Source, id plan.SplitID, size int64) (*rowindex.OpenSplit, error) {
+func (d *Decoder) openFiltered(ctx context.Context, c columnar.Source, id plan.SplitID,
+	size int64) (*rowindex.OpenSplit, error) {
 	renamed, err := d.Policy.Respelled(c, d.Files[id.File].Path)
 	if err != nil {
 		return nil, err
@@ -85,7 +86,8 @@ func (d *Decoder) openFiltered(ctx context.Context, c columnar.Source, id plan.S
 }
 
 // openTable decodes the needed columns of a table. size is that of its file.
-func (d *Decoder) openTable(ctx context.Context, c columnar.Source, id plan.SplitID, size int64) (*rowindex.OpenSplit, error) {
+func (d *Decoder) openTable(ctx context.Context, c columnar.Source, id plan.SplitID,
+	size int64) (*rowindex.OpenSplit, error) {
 	if d.Policy.ShowTypes {
 		c.ShowTypes()
 	}
@@ -95,7 +97,8 @@ func (d *Decoder) openTable(ctx context.Context, c columnar.Source, id plan.Spli
 	}
 	s := &rowindex.OpenSplit{Header: chosen.header}
 	want := chosen.want
-	t := rowindex.TableLayout{Header: s.Header, Want: want, Rows: d.rowsPerBlock(c, size, len(want)), Numbers: rowhash.AsShortestText}
+	t := rowindex.TableLayout{Header: s.Header, Want: want, Rows: d.rowsPerBlock(c, size, len(want)),
+		Numbers: rowhash.AsShortestText}
 	if d.LocalHash || d.Policy.Spec.Rules.Has(compat.BinaryNumbers) {
 		t.Numbers = rowhash.LongAsBits
 		if d.LocalHash || slices.ContainsFunc(want, func(i int) bool { return chosen.schema.Fields[i].Vector }) {
@@ -103,8 +106,8 @@ func (d *Decoder) openTable(ctx context.Context, c columnar.Source, id plan.Spli
 		}
 	}
 	index := new(rowindex.TableIndex)
-	// The length of long blocks follows the size of the dataset, but any length will do. It stays out of the key, so that
-	// a file is found again when others come and go.
+	// The length of long blocks follows the size of the dataset, but any length will do. It stays out of the key, so
+	// that a file is found again when others come and go.
 	s.Data, err = d.convertOnce(conversion{id: id, size: size, index: index,
 		settings: []any{s.Header, want, d.Policy.ShowTypes, t.Numbers, t.Rows > format.BlockRows},
 		write:    func(w *bufio.Writer) error { return index.Write(ctx, c, t, w) }})
@@ -116,10 +119,14 @@ func (d *Decoder) openTable(ctx context.Context, c columnar.Source, id plan.Spli
 	return s, nil
 }
 
-// rowsPerBlock returns the most rows of a block of a file with the given size, of which some columns are read. No result
-// depends on it.
+// rowsPerBlock returns the most rows of a block of a file with the given size, of which some columns are read. No
+// result depends on it.
 func (d *Decoder) rowsPerBlock(c columnar.Source, size int64, columns int) int {
-	const mostCells, mostStoredBytes, leastBlocks = 1 << 20, 4 << 20, 64
+	const (
+		mostCells       = 1 << 20 // of a block
+		mostStoredBytes = 4 << 20 // that its rows take in the file
+		leastBlocks     = 64      // in the whole dataset
+	)
 	// Under older rules, the hash of a long integer depends on the others in its window of the file.
 	if !d.InOrder || !d.Policy.Spec.Rules.Has(compat.BinaryNumbers) || c.Rows() <= 0 || size <= 0 {
 		return format.BlockRows
@@ -129,7 +136,8 @@ func (d *Decoder) rowsPerBlock(c columnar.Source, size int64, columns int) int {
 	if allRows < plan.CodedRows {
 		return format.BlockRows
 	}
-	return max(format.BlockRows, min(format.LongBlockRows, mostCells/columns, int(mostStoredBytes/rowBytes), int(allRows/leastBlocks)))
+	return max(format.BlockRows, min(format.LongBlockRows, mostCells/columns, int(mostStoredBytes/rowBytes),
+		int(allRows/leastBlocks)))
 }
 
 // chosenColumns is what is decoded of the files with one schema. It is immutable.
@@ -185,7 +193,8 @@ func (d *Decoder) unpackSparse(ctx context.Context, c *columnar.File, wide vecto
 	s := c.Schema()
 	u := fileheader.Unpacked{Format: "libsvm", ZeroBased: s.ZeroBased, Columns: s.Columns, Schema: wide.All, Wide: wide}
 	if wide.Vector == "" && slices.ContainsFunc(s.Fields, func(f columnar.Field) bool { return f.Name == "exposure" }) {
-		return u, param.Errorf(param.Invalid, "%s: the exposure column of sparse rows is not supported: remove it", path)
+		return u, param.Errorf(param.Invalid, "%s: the exposure column of sparse rows is not supported: remove it",
+			path)
 	}
 	base, weighted := format.SparseText(s)
 	u.Weighted = weighted && wide.Vector == ""
@@ -233,9 +242,11 @@ func (d *Decoder) openDocuments(ctx context.Context, id plan.SplitID) (*rowindex
 	return s, nil
 }
 
-// ParquetParts returns into how many of the wanted parts a Parquet file can be divided. They are whole row groups, unless
-// byRows is set, which mayCutGroups allows. A file that cannot be opened has a single part: the scan reports its error.
-func ParquetParts(ctx context.Context, f *rawfile.File, policy *columnuse.Policy, wanted int, mayCutGroups bool) (parts int, byRows bool) {
+// ParquetParts returns into how many of the wanted parts a Parquet file can be divided. They are whole row groups,
+// unless byRows is set, which mayCutGroups allows. A file that cannot be opened has a single part: the scan reports its
+// error.
+func ParquetParts(ctx context.Context, f *rawfile.File, policy *columnuse.Policy, wanted int,
+	mayCutGroups bool) (parts int, byRows bool) {
 	c, err := columnar.OpenPart(f.Random(), f.Size, f.Path)
 	defer c.Close() // read only
 	if err != nil || policy.HasSparseRows(c) || policy.HasWideStrings(ctx, c) {
@@ -248,8 +259,8 @@ func ParquetParts(ctx context.Context, f *rawfile.File, policy *columnuse.Policy
 	return max(1, min(wanted, c.RowGroups())), false
 }
 
-// dividesRowGroups reports whether a Parquet file has too few row groups for its parts, and can be divided by rows. That
-// excludes files with vectors, which cannot be skipped.
+// dividesRowGroups reports whether a Parquet file has too few row groups for its parts, and can be divided by rows.
+// That excludes files with vectors, which cannot be skipped.
 func dividesRowGroups(c *columnar.File, parts int) bool {
 	hasVectors := slices.ContainsFunc(c.Schema().Fields, func(f columnar.Field) bool { return f.List.HasNumbers() })
 	return 2*c.RowGroups() <= parts && c.Rows() >= int64(parts) && !hasVectors

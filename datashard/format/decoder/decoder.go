@@ -52,11 +52,11 @@ type Config struct {
 	Progress func()              // is called often while a split is decoded
 }
 
-// Decoder opens splits. It decompresses, transcodes and filters their files, so that its callers see only UTF-8 lines or
-// blocks of typed rows. It is safe for concurrent use.
+// Decoder opens splits. It decompresses, transcodes and filters their files, so that its callers see only UTF-8 lines
+// or blocks of typed rows. It is safe for concurrent use.
 type Decoder struct {
 	Config
-	heads       *fileheader.Reader
+	heads       *fileheader.Reader            // reads the header of each file
 	excerpt     *excerpt.Plan                 // nil unless only some runs of the rows are read
 	storedBytes func() int64                  // returns the size of all files, which it computes once
 	lastColumns atomic.Pointer[chosenColumns] // the last result of columnsOf
@@ -85,7 +85,8 @@ func New(ctx context.Context, c Config) (d *Decoder, err error) {
 	return d, err
 }
 
-// UseExcerpt restricts the decoder to the files that an excerpt has chosen. It must be called before any split is opened.
+// UseExcerpt restricts the decoder to the files that an excerpt has chosen. It must be called before any split is
+// opened.
 func (d *Decoder) UseExcerpt(e *excerpt.Plan, files []location.File) {
 	d.excerpt = e
 	d.Files = files
@@ -96,7 +97,8 @@ func (d *Decoder) AvoidCache() { d.cacheFailed.Store(true) }
 
 // TextScanner returns the scanner for the splits of text that the decoder opens.
 func (d *Decoder) TextScanner() *rowindex.TextScanner {
-	return &rowindex.TextScanner{Policy: d.Policy, Stored: d.Stored, Sizes: d.Sizes, Files: len(d.Files), Progress: d.Progress}
+	return &rowindex.TextScanner{Policy: d.Policy, Stored: d.Stored, Sizes: d.Sizes, Files: len(d.Files),
+		Progress: d.Progress}
 }
 
 // OpenSplit opens the file of a split. It decompresses and converts it if necessary.
@@ -122,7 +124,8 @@ func (d *Decoder) OpenSplit(ctx context.Context, id plan.SplitID) (*rowindex.Ope
 	}
 	if id.Parts > 1 && f.Size != p.Stored { // its splits would overlap, or leave rows out
 		_ = f.Close() // read only
-		return nil, param.Errorf(param.Corrupt, "%s: has changed from %d to %d bytes since it was listed: do not modify it while a job reads it, and restart the job", p.Path, p.Stored, f.Size)
+		return nil, param.Errorf(param.Corrupt, "%s: has changed from %d to %d bytes since it was listed: do not "+
+			"modify it while a job reads it, and restart the job", p.Path, p.Stored, f.Size)
 	}
 	if p.Queries != nil && p.Runs == nil {
 		return d.openWithQueries(ctx, f, id)
@@ -154,7 +157,9 @@ func (d *Decoder) OpenSplit(ctx context.Context, id plan.SplitID) (*rowindex.Ope
 		}
 		return s, err
 	}
-	return d.convertToText(ctx, f.Path, f.Size, func(w io.Writer) (fileheader.Unpacked, error) { return unpackers[d.Stored.Name](ctx, d, f, w) })
+	return d.convertToText(ctx, f.Path, f.Size, func(w io.Writer) (fileheader.Unpacked, error) {
+		return unpackers[d.Stored.Name](ctx, d, f, w)
+	})
 }
 
 // openPlain opens a file and decompresses it if its suffix or its first bytes say so.
@@ -221,7 +226,7 @@ func (d *Decoder) openSidecar(ctx context.Context, path string, do func(r io.Rea
 	return do(f.Reader(ctx), f.Path)
 }
 
-// ReadVocabulary reads Source.Vocab, which names the columns of a bag of words.
+// ReadVocabulary reads the vocabulary file, which names the columns of a bag of words.
 func (d *Decoder) ReadVocabulary(ctx context.Context, columns int64) (words bow.Vocabulary, err error) {
 	read := bow.ReadVocabulary
 	// A few new documents rarely have the last word. Training data does, unless the dictionary was filtered since.

@@ -14,10 +14,11 @@ import (
 	"parley/internal/plan"
 )
 
-// A compressed file is decompressed before it is scanned, and a row of a few megabytes may expand to fill the disk. So a
-// rowWatcher looks at the text on its way to the spool. Where rows really end depends on the encoding and on the style
-// of quotes, which only a scan knows. The watcher therefore just guesses, at the speed of counting bytes. If it sees no
-// end of a row for long, it scans what has been spooled. A wrong guess thus costs time, but never refuses a valid file.
+// A compressed file is decompressed before it is scanned, and a row of a few megabytes may expand to fill the disk. So
+// a rowWatcher looks at the text on its way to the spool. Where rows really end depends on the encoding and on the
+// style of quotes, which only a scan knows. The watcher therefore just guesses, at the speed of counting bytes. If it
+// sees no end of a row for long, it scans what has been spooled. A wrong guess thus costs time, but never refuses a
+// valid file.
 
 // rowWatcher writes to a spool, and fails soon after a row has grown too long.
 type rowWatcher struct {
@@ -55,8 +56,8 @@ func (d *Decoder) watchLines(ctx context.Context, to *spool.Spool) io.Writer {
 	return &rowWatcher{to: to, scan: scan, patience: patienceOf(d.Sizes)}
 }
 
-// patienceOf returns how much of a row shows that it is too long. UTF-16 has two bytes for one, and CutQuoted looks twice
-// as far as the limit before it gives up.
+// patienceOf returns how much of a row shows that it is too long. UTF-16 has two bytes for one, and CutQuoted looks
+// twice as far as the limit before it gives up.
 func patienceOf(s *rawfile.Limits) int64 { return 2 * (s.Line + s.Chunk) }
 
 // Write implements io.Writer.
@@ -141,7 +142,8 @@ func (s *rowSyntax) opened(text []byte) int {
 	return 0
 }
 
-// findLongRow scans the beginning of a data file as if it were all, and returns the error of its header or of a long row.
+// findLongRow scans the beginning of a data file as if it were all, and returns the error of its header or of a long
+// row.
 func (d *Decoder) findLongRow(ctx context.Context, start *rawfile.File, separator byte) error {
 	opened, err := d.openText(ctx, start, fileheader.Unpacked{}, separator)
 	if err != nil {

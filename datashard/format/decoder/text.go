@@ -18,7 +18,8 @@ import (
 )
 
 // openText reads the header of a text file, and takes ownership of it. unpacked describes its binary origin, if any.
-func (d *Decoder) openText(ctx context.Context, f *rawfile.File, unpacked fileheader.Unpacked, separator byte) (*rowindex.OpenSplit, error) {
+func (d *Decoder) openText(ctx context.Context, f *rawfile.File, unpacked fileheader.Unpacked,
+	separator byte) (*rowindex.OpenSplit, error) {
 	h := &fileheader.Header{Unpacked: unpacked}
 	f, head, err := d.recode(ctx, f, h)
 	if err != nil {
@@ -50,7 +51,9 @@ func (d *Decoder) recode(ctx context.Context, f *rawfile.File, h *fileheader.Hea
 		return f, head, nil
 	}
 	defer f.Close() // read only
-	text, err := d.Spooler.Collect(f.Path, f.Size, func(to *bufio.Writer) error { return change(to, bufio.NewReaderSize(f.Reader(ctx), 128<<10)) })
+	text, err := d.Spooler.Collect(f.Path, f.Size, func(to *bufio.Writer) error {
+		return change(to, bufio.NewReaderSize(f.Reader(ctx), 128<<10))
+	})
 	if long, ok := errors.AsType[recode.LongLineError](err); ok {
 		err = rawfile.LongRowError(f.Path, long.Number, d.Sizes.Line, false)
 	}
@@ -61,7 +64,8 @@ func (d *Decoder) recode(ctx context.Context, f *rawfile.File, h *fileheader.Hea
 }
 
 // filterText returns a split with the rows of s that match. It takes over s.
-func (d *Decoder) filterText(ctx context.Context, s *rowindex.OpenSplit, file *location.File) (*rowindex.OpenSplit, error) {
+func (d *Decoder) filterText(ctx context.Context, s *rowindex.OpenSplit,
+	file *location.File) (*rowindex.OpenSplit, error) {
 	if s.Header.Blank {
 		return s, nil
 	}

@@ -23,7 +23,8 @@ type unpacker func(ctx context.Context, d *Decoder, f *rawfile.File, to io.Write
 var unpackers = map[string]unpacker{"uci-bow": unpackBow, "idx": unpackIdx, "matrix-market": unpackMatrix}
 
 // convertToText spools the output of write, and opens it as a text split. size is that of the input file.
-func (d *Decoder) convertToText(ctx context.Context, path string, size int64, write func(w io.Writer) (fileheader.Unpacked, error)) (*rowindex.OpenSplit, error) {
+func (d *Decoder) convertToText(ctx context.Context, path string, size int64,
+	write func(w io.Writer) (fileheader.Unpacked, error)) (*rowindex.OpenSplit, error) {
 	var what fileheader.Unpacked
 	text, err := d.Spooler.Collect(path, size, func(w *bufio.Writer) (err error) {
 		what, err = write(w)
@@ -63,9 +64,11 @@ func (d *Decoder) numberWords(ctx context.Context, path string, words int64) (nu
 	case words == m.Columns:
 		return nil, nil
 	case m.Words == nil:
-		return nil, param.Errorf(param.Invalid, "%s: has %d words, but the model was trained on %d and has no vocabulary: give documents with the same vocabulary", path, words, m.Columns)
+		return nil, param.Errorf(param.Invalid, "%s: has %d words, but the model was trained on %d and has no "+
+			"vocabulary: give documents with the same vocabulary", path, words, m.Columns)
 	}
-	return nil, param.Errorf(param.Invalid, "%s: has %d words, but the model was trained on %d: give its vocabulary file (--vocab), so that the words can be matched", path, words, m.Columns)
+	return nil, param.Errorf(param.Invalid, "%s: has %d words, but the model was trained on %d: give its vocabulary "+
+		"file (--vocab), so that the words can be matched", path, words, m.Columns)
 }
 
 func unpackIdx(ctx context.Context, d *Decoder, f *rawfile.File, to io.Writer) (u fileheader.Unpacked, err error) {
@@ -97,7 +100,8 @@ func unpackMatrix(ctx context.Context, d *Decoder, f *rawfile.File, to io.Writer
 		d.Progress()
 		stored, err := runs.Add(run)
 		if err != nil {
-			return nil, fmt.Errorf("%s: sort its entries in a temporary file (under --data-dir or TMPDIR): %w", f.Path, err)
+			return nil, fmt.Errorf("%s: sort its entries in a temporary file (under --data-dir or TMPDIR): %w", f.Path,
+				err)
 		}
 		return rawfile.WithContext(ctx, stored), nil
 	}}

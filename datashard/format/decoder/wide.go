@@ -25,7 +25,8 @@ import (
 
 // openWideText returns a text split as sparse rows if a wide vector holds its features, and otherwise s. It takes
 // over s.
-func (d *Decoder) openWideText(ctx context.Context, s *rowindex.OpenSplit, id plan.SplitID) (*rowindex.OpenSplit, error) {
+func (d *Decoder) openWideText(ctx context.Context, s *rowindex.OpenSplit,
+	id plan.SplitID) (*rowindex.OpenSplit, error) {
 	wide, err := d.Policy.ChooseWideText(s.Header.Measured, s.Data.Path)
 	if wide.Vector == "" && err == nil {
 		return s, nil
@@ -95,12 +96,14 @@ func (d *Decoder) textCells(ctx context.Context, s *rowindex.OpenSplit) columnar
 }
 
 // convertWide converts the rows of the file f, which has some fields, to libsvm text, and opens that.
-func (d *Decoder) convertWide(ctx context.Context, wide vectorcell.WideColumns, fields []columnar.Field, id plan.SplitID,
+func (d *Decoder) convertWide(ctx context.Context, wide vectorcell.WideColumns, fields []columnar.Field,
+	id plan.SplitID,
 	f *rawfile.File, scan columnar.CellScan) (*rowindex.OpenSplit, error) {
 	if id.Parts > 1 {
 		return nil, rowindex.ErrUndivided
 	}
-	w := vectorcell.WideWriter{WideColumns: wide, Path: f.Path, Kept: len(d.Policy.Keep), LabelBits: d.Policy.LabelBits()}
+	w := vectorcell.WideWriter{WideColumns: wide, Path: f.Path, Kept: len(d.Policy.Keep),
+		LabelBits: d.Policy.LabelBits()}
 	w.CheckLabels = func(labels []float32) error { return d.Policy.CheckWideLabels(wide, f.Path, labels) }
 	w.Size = fields[columnar.PositionOf(fields, wide.Vector)].Width
 	if m := d.Policy.Fitted; m != nil && m.Columns > 0 && d.Policy.Spec.Hash == nil {
@@ -117,7 +120,8 @@ func (d *Decoder) convertWide(ctx context.Context, wide vectorcell.WideColumns, 
 		}
 	}
 	return d.convertToText(ctx, f.Path, f.Size, func(to io.Writer) (fileheader.Unpacked, error) {
-		u := fileheader.Unpacked{Format: "libsvm", ZeroBased: true, Columns: int64(w.Size), Schema: wide.All, Wide: wide}
+		u := fileheader.Unpacked{Format: "libsvm", ZeroBased: true, Columns: int64(w.Size), Schema: wide.All,
+			Wide: wide}
 		return u, w.Convert(to, scan, columns)
 	})
 }

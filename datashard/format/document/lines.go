@@ -31,9 +31,11 @@ func ParseLines(dst *table.Batch, at *table.RowOffsets, text []byte) {
 		end := i + bytes.IndexByte(text[i:], '\n')
 		at.Total++
 		at.Add(i, at.Total)
-		c.Start, c.End = append(c.Start, uint32(i)), append(c.End, uint32(i+len(bytes.TrimSuffix(text[i:end], []byte{'\r'}))))
+		c.Start, c.End = append(c.Start, uint32(i)), append(c.End, uint32(i+len(bytes.TrimSuffix(text[i:end],
+			[]byte{'\r'}))))
 		if line := text[i:end]; bytes.IndexByte(line, 0) >= 0 {
-			dst.Bad.Mark(dst.Rows, "binary", "has a NUL byte, so it is binary data or UTF-16: convert it to text in UTF-8"+compression.Hint(line))
+			dst.Bad.Mark(dst.Rows, "binary", "has a NUL byte, so it is binary data or UTF-16: convert it to "+
+				"text in UTF-8"+compression.Hint(line))
 		}
 		i = end + 1
 	}

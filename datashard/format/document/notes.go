@@ -17,8 +17,10 @@ type fileCount struct {
 	First []string // the names of the first few
 }
 
+// Add counts one document under a reason.
 func (n Notes) Add(name, reason string) { n.Merge(Notes{reason: {1, []string{name}}}) }
 
+// Merge adds the counts of the documents that follow.
 func (n Notes) Merge(other Notes) {
 	const named = 10
 	for reason, c := range other {
@@ -27,6 +29,7 @@ func (n Notes) Merge(other Notes) {
 	}
 }
 
+// Warnings returns a warning for each reason.
 func (n Notes) Warnings() (all []param.Warning) {
 	for _, reason := range slices.Sorted(maps.Keys(n)) {
 		code := "skipped_files"
@@ -40,6 +43,7 @@ func (n Notes) Warnings() (all []param.Warning) {
 	return all
 }
 
+// EmptyError returns the error for a dataset without documents. skipped says which files were left out.
 func EmptyError(path string, skipped []param.Warning) error {
 	text := path + ": has no text documents: give a directory of text files"
 	for _, w := range skipped {

@@ -13,9 +13,11 @@ import (
 )
 
 const (
+	// MaxBytes is the size of the largest document, the same as that of the longest line of text.
 	MaxBytes = 64 << 20
 	// BatchFiles is how many files are read at once, which hides the latency of an object store.
-	BatchFiles  = 16
+	BatchFiles = 16
+	// windows1252 is the key in Notes of the documents that were read in that encoding.
 	windows1252 = "Windows-1252"
 )
 
@@ -47,17 +49,22 @@ func (r *Reader) Summary() (notes Notes, rowless *big.Int) {
 	return r.notes, &r.rowless
 }
 
+// ReadLists implements columnar.Source. Documents have no lists.
 func (*Reader) ReadLists(int) {}
 
+// ReadJSONLists implements columnar.Source. Documents have no lists.
 func (*Reader) ReadJSONLists(int) {}
 
+// ShowTypes implements columnar.Source. All columns are text.
 func (*Reader) ShowTypes() {}
 
+// KeepCodes implements columnar.Source. Documents have no dictionaries.
 func (*Reader) KeepCodes(int) {}
 
 // Rows implements columnar.Source.
 func (*Reader) Rows() int64 { return -1 }
 
+// Schema implements columnar.Source.
 func (*Reader) Schema() (s columnar.Schema) {
 	for _, name := range []string{"path", "folder", "text"} {
 		s.Fields = append(s.Fields, columnar.Field{Name: name, Kind: table.Text, Type: "string"})
@@ -65,6 +72,7 @@ func (*Reader) Schema() (s columnar.Schema) {
 	return s
 }
 
+// NextTable implements columnar.Source. It reads the next files concurrently, until some have given a row.
 func (r *Reader) NextTable(dst *table.Batch, want []int) error {
 	*dst = table.Batch{Columns: make([]table.Column, len(want))}
 	r.batch = r.batch[:0]

@@ -117,10 +117,11 @@ func (hr *Reader) withoutCommentMark(names []string) []string {
 	return slices.Concat([]string{bare}, names[1:])
 }
 
-// CutQuoted reads f, a csv file with this header and with quotes, sequentially, and returns offsets that cut it into chunks of whole rows, or
-// none for csv.Plain. If detect is set, it also infers the quoting style, and starts over if a chunk shows that it is
-// not csv.Doubled.
-func (h *Header) CutQuoted(ctx context.Context, f *rawfile.File, s *rawfile.Limits, quotes csv.Quotes, detect bool) (csv.Quotes, []int64, error) {
+// CutQuoted reads f, a csv file with this header and with quotes, sequentially, and returns offsets that cut it into
+// chunks of whole rows, or none for csv.Plain. If detect is set, it also infers the quoting style, and starts over if a
+// chunk shows that it is not csv.Doubled.
+func (h *Header) CutQuoted(ctx context.Context, f *rawfile.File, s *rawfile.Limits, quotes csv.Quotes,
+	detect bool) (csv.Quotes, []int64, error) {
 	if quotes == csv.Plain {
 		return quotes, nil, nil
 	}

@@ -21,7 +21,7 @@ type Header struct {
 	Cells     int               `json:",omitempty"`
 	Positions CellOrder         `json:",omitempty"` // the cell of each of Names; nil: they are in order
 	Dropped   map[string]string `json:",omitempty"` // kinds of the columns that are not read, as in plan.Manifest
-	Dialect   csv.Dialect       `json:",omitzero"`
+	Dialect   csv.Dialect       `json:",omitzero"`  // of a csv file
 	Lines     int64             `json:",omitempty"` // the number of lines before the first row
 	Blanks    int64             `json:",omitempty"` // empty lines at its very beginning
 	CRC       uint32            `json:",omitempty"` // CRC32C of the lines before the first row
@@ -30,17 +30,17 @@ type Header struct {
 	FFM       bool              `json:",omitempty"` // the file is in libffm format
 	SharedIDs bool              `json:",omitempty"` // its libffm fields share feature ids
 	Colons    bool              `json:",omitempty"` // it has "::" between its cells
-	Unpacked  Unpacked          `json:",omitzero"`
+	Unpacked  Unpacked          `json:",omitzero"`  // zero for text that is read as it is stored
 	Notes     document.Notes    `json:",omitempty"` // of a group of documents
 	// Rowless has a bit for each document of a group that was skipped or filtered out. It is nil if there is none.
 	Rowless *big.Int `json:",omitempty"`
 	// Fields are the fields found in the beginning of a jsonl file. They are only set if the columns may be inferred
 	// without scanning all lines.
-	Fields  []string           `json:",omitempty"`
-	Twins   []string           `json:",omitempty"`       // see jsonl.Twins
-	Pattern *csv.HeaderPattern `json:"Header,omitempty"` // as in csv.Layout
-	Doubt   string             `json:",omitempty"`       // the text of a HeaderWarning
-	vectorcell.TextVectors
+	Fields                 []string           `json:",omitempty"`
+	Twins                  []string           `json:",omitempty"`       // see jsonl.Twins
+	Pattern                *csv.HeaderPattern `json:"Header,omitempty"` // as in csv.Layout
+	Doubt                  string             `json:",omitempty"`       // the text of a HeaderWarning
+	vectorcell.TextVectors                    // the columns whose strings hold vectors
 
 	AllColumns csv.Layout       `json:"-"` // of a csv file, with the columns that are not read
 	Measured   []columnar.Field `json:"-"` // the columns of a text file that has Widths
@@ -83,6 +83,7 @@ func withKeys[V any](byName map[string]V, rename func(string) string) map[string
 // CellOrder holds the position in a row of each column. It is nil if they are in order.
 type CellOrder []int
 
+// Of returns the position of a column in a row.
 func (o CellOrder) Of(column int) int {
 	if o == nil {
 		return column
@@ -92,11 +93,12 @@ func (o CellOrder) Of(column int) int {
 
 // Set collects distinct headers.
 type Set struct {
-	List    []*Header
-	byText  map[string]int
-	byValue map[*Header]int
+	List    []*Header       // in the order of their first occurrence
+	byText  map[string]int  // the index in List, by the JSON of a header
+	byValue map[*Header]int // the same by its address, which saves encoding it
 }
 
+// NewSet returns an empty set.
 func NewSet() *Set {
 	return &Set{byText: map[string]int{}, byValue: map[*Header]int{}}
 }

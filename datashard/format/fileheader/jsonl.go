@@ -18,9 +18,9 @@ import (
 
 // JSONFields are the columns of jsonl files, and the kinds of their other fields.
 type JSONFields struct {
-	Names []string
-	Kinds map[string]string
-	Tags  []string // the arrays of strings that a profile reads
+	Names []string          // of the columns that are read
+	Kinds map[string]string // of the fields that are not, as in plan.Manifest
+	Tags  []string          // the arrays of strings that a profile reads
 }
 
 // unreadKinds maps the reason why a JSON field is skipped to its kind in the manifest.
@@ -42,7 +42,8 @@ func (hr *Reader) readFirstFields(f *rawfile.File, h *Header, head []byte) error
 	}
 	names := jsonl.Fields(rawfile.EndLine(head))
 	if jsonl.ByColumns(head, names) {
-		return param.Errorf(param.Invalid, "has a single object keyed by column, as pandas writes by default: write one object per row, with orient=\"records\" and lines=True")
+		return param.Errorf(param.Invalid, "has a single object keyed by column, as pandas writes by default: write "+
+			"one object per row, with orient=\"records\" and lines=True")
 	}
 	if hr.Policy.MatchesNames {
 		h.Twins = jsonl.Twins(rawfile.EndLine(head), names)
@@ -80,7 +81,8 @@ func (hr *Reader) FieldsOf(schema *jsonl.Schema, keys int) *JSONFields {
 		return (hr.Policy.ShowTypes || hr.Policy.Spec.Module.Names(spell(name))) && schema.HasTags(name)
 	}
 	isWhole := func(name string) bool {
-		return hr.Policy.Ignores(spell(name)) || hr.Policy.KeepsArrays(spell(name)) || hr.Policy.KeepsLists(spell(name)) || isTags(name)
+		return hr.Policy.Ignores(spell(name)) || hr.Policy.KeepsArrays(spell(name)) ||
+			hr.Policy.KeepsLists(spell(name)) || isTags(name)
 	}
 	names, unread := schema.Columns(isWhole)
 	found.Names = slices.DeleteFunc(names, func(name string) bool { return !hr.Policy.Selects(spell(name)) })
@@ -122,9 +124,11 @@ func (hr *Reader) ExplainNoFields(f *rawfile.File) error {
 		bad := rows.Bad[0]
 		return param.Errorf(param.Invalid, "%s:%d: %s%s", f.Path, at.Lines[bad.Row], bad.Reason, compression.Hint(head))
 	case len(whole) == 0 && int64(len(head)) < f.Size:
-		return param.Errorf(param.Invalid, "%s:1: the line is longer than %d bytes: write one JSON object per line", f.Path, hr.Sizes.Line)
+		return param.Errorf(param.Invalid, "%s:1: the line is longer than %d bytes: write one JSON object per line",
+			f.Path, hr.Sizes.Line)
 	case rows.Rows > 0:
-		return param.Errorf(param.Invalid, "%s:%d: the lines have no string or numeric fields: add at least one", f.Path, at.Lines[0])
+		return param.Errorf(param.Invalid, "%s:%d: the lines have no string or numeric fields: add at least one",
+			f.Path, at.Lines[0])
 	}
 	return nil
 }

@@ -30,7 +30,8 @@ type Reader struct {
 func (hr *Reader) Head(f *rawfile.File, buffer *[]byte) ([]byte, error) {
 	for n := int64(HeadBytes); ; n *= 2 {
 		head, err := f.View(buffer, 0, min(f.Size, n))
-		if err != nil || n >= min(f.Size, hr.Sizes.Line) || hr.Stored.Name != "jsonl" || bytes.IndexByte(head, '\n') >= 0 {
+		if err != nil || n >= min(f.Size, hr.Sizes.Line) || hr.Stored.Name != "jsonl" ||
+			bytes.IndexByte(head, '\n') >= 0 {
 			return head, err
 		}
 	}

@@ -31,7 +31,7 @@ type Unpacked struct {
 
 	Declared map[string]table.Declared `json:",omitempty"` // for the fit of a user's model
 
-	Wide vectorcell.WideColumns `json:",omitzero"`
+	Wide vectorcell.WideColumns `json:",omitzero"` // zero unless a wide vector gives the sparse rows
 
 	Categorical []string `json:",omitempty"` // columns that had pandas' categorical dtype
 	Periods     []string `json:",omitempty"` // those that had a period dtype
@@ -51,15 +51,18 @@ func (u *Unpacked) Hint() string {
 	if len(u.Unread) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("; columns of unsupported types are not read: %s: store them as numbers, text or timestamps", columnuse.NameList(u.Unread))
+	return fmt.Sprintf("; columns of unsupported types are not read: %s: store them as numbers, text or timestamps",
+		columnuse.NameList(u.Unread))
 }
 
 // Lacks is the error for a selected column that is missing or unsupported.
 func (u *Unpacked) Lacks(path, name string) error {
 	if slices.Contains(u.Schema, name) {
-		return param.Errorf(param.Invalid, "%s: the selected column %s cannot be read%s", path, table.Quote(name), u.Hint())
+		return param.Errorf(param.Invalid, "%s: the selected column %s cannot be read%s", path, table.Quote(name),
+			u.Hint())
 	}
-	return param.Errorf(param.Invalid, "%s: the selected column %s does not exist%s: correct select", path, table.Quote(name), columnuse.ColumnsHint(u.Schema))
+	return param.Errorf(param.Invalid, "%s: the selected column %s does not exist%s: correct select", path,
+		table.Quote(name), columnuse.ColumnsHint(u.Schema))
 }
 
 // DescribeColumns returns what a schema says about the columns of a table.

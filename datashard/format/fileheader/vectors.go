@@ -103,5 +103,6 @@ var wideVectorStart = regexp.MustCompile(`\( *\d{4,} *, *[\[{]`)
 
 // mayHaveWideText reports whether a text file with some head may be converted to sparse rows, which takes all of it.
 func (hr *Reader) mayHaveWideText(head []byte) bool {
-	return !hr.Stored.Sparse && hr.Stored.Name != "text" && (hr.Policy.ScoresSparseRows() || wideVectorStart.Match(head))
+	return !hr.Stored.Sparse && hr.Stored.Name != "text" && (hr.Policy.ScoresSparseRows() ||
+		wideVectorStart.Match(head))
 }

@@ -14,7 +14,8 @@ func OddLineEnds(head []byte, quotes bool) bool {
 	if first < 0 || bytes.HasPrefix(head[first:], []byte("\r\n")) {
 		return false
 	}
-	if feed := bytes.IndexByte(head, '\n'); feed < 0 || bytes.HasPrefix(head[first:], []byte("\r\r\n")) && feed == first+2 {
+	if feed := bytes.IndexByte(head, '\n'); feed < 0 || bytes.HasPrefix(head[first:], []byte("\r\r\n")) &&
+		feed == first+2 {
 		return true
 	} else if !quotes || bytes.IndexByte(head[:feed], '"') < 0 {
 		return false

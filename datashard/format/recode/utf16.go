@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 )
 
+// ByteOrderMark is that of UTF-8, with which some programs begin a file.
 var ByteOrderMark = []byte("\xEF\xBB\xBF")
 
 // UTF16ByteOrder returns the order of the bytes of UTF-16 text, nil for other text. Without a byte

@@ -28,8 +28,8 @@ type elementOrigin struct{ field, element, length int }
 
 // ListUse says how a field is read. The zero value leaves it as it is, so that a list is not read.
 type ListUse struct {
-	Length int // of a vector
-	Tags   bool
+	Length int  // of a vector
+	Tags   bool // each list of strings is one cell of text
 	JSON   bool // each list is one cell with a JSON array
 }
 
@@ -64,7 +64,7 @@ func WithLists(c columnar.Source, useOf func(columnar.Field) (ListUse, error)) (
 			t.origins = append(t.origins, elementOrigin{i, k, use.Length})
 		}
 	}
-	if !used { // see rowindex.batchesInFlight
+	if !used { // package rowindex decodes a plain file several batches ahead
 		return c, nil
 	}
 	return t, nil

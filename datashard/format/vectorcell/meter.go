@@ -16,9 +16,9 @@ const measuredElements = 100_000
 
 // Meter counts the lengths of lists, until it has seen enough of them.
 type Meter struct {
-	column  string
-	left    int
-	Lengths table.ListLengths
+	column  string            // the name of the column
+	left    int               // how many more elements are enough
+	Lengths table.ListLengths // the result so far
 }
 
 // NewMeter returns a meter for the lists of numbers in a column.
@@ -29,6 +29,7 @@ func NewMeter(column string) *Meter {
 // Done reports whether the meter has seen enough lists.
 func (m *Meter) Done() bool { return m.left <= 0 }
 
+// Read counts the lists of the next file, until it ends or the meter is done.
 func (m *Meter) Read(c columnar.Source) error {
 	isList := func(f columnar.Field) bool { return f.Name == m.column && f.List.HasNumbers() }
 	field := slices.IndexFunc(c.Schema().Fields, isList)

@@ -12,7 +12,7 @@ import (
 )
 
 // A cell of a csv file can hold a vector, such as [0.1, 0.2]. Its elements become columns that all have the position
-// of that cell, and rowParser.splitVectors takes it apart.
+// of that cell, and Split takes it apart.
 
 // Split gives the elements of vectors in a batch of csv cells their numbers, in place of the text of the whole
 // vector. name gives the name of a column, and lengths has that of each vector. declare also sets Column.Declared.

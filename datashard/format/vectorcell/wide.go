@@ -19,13 +19,14 @@ import (
 // WideColumns names the columns of a file that is read as sparse rows, because its features are one of Spark's
 // vectors with too many elements for a column each. It is the zero value for other data.
 type WideColumns struct {
-	Vector, Label string
-	Unused        []string // other columns that could be features
-	All           []string `json:"-"` // the columns of the file
+	Vector string   // has the features
+	Label  string   // empty if the rows have none
+	Unused []string // other columns that could be features
+	All    []string `json:"-"` // the columns of the file
 }
 
-// WideWriter converts rows whose wide vectors are written as text, such as (262144,[7,90],[1.0,2.0]), to lines of libsvm.
-// Each line has the line number of its row, for later messages.
+// WideWriter converts rows whose wide vectors are written as text, such as (262144,[7,90],[1.0,2.0]), to lines of
+// libsvm. Each line has the line number of its row, for later messages.
 type WideWriter struct {
 	WideColumns
 	Path      string // of the file, for messages
@@ -103,7 +104,7 @@ func (w *WideWriter) parse(b *table.Batch, row int) (label float64, reason strin
 	return label, ""
 }
 
-// keptMark precedes each cell of Source.Keep in a line of libsvm text, which so has them in its comment. The cells are
+// keptMark precedes each kept cell in a line of libsvm text, which so has them in its comment. The cells are
 // in hexadecimal, since they may have any bytes.
 const keptMark = " #"
 

@@ -104,14 +104,17 @@ func (b *bucketDir) Open(ctx context.Context, path string) (lake.File, error) {
 		for _, o := range found {
 			_ = o.Close() // read only
 		}
-		return nil, param.Errorf(param.Invalid, "%s: matches %d objects, but must be a single file of the table", name, len(found))
+		return nil, param.Errorf(param.Invalid, "%s: matches %d objects, but must be a single file of the table", name,
+			len(found))
 	}
 	return found[0], nil
 }
 
 // errOutsideTable is the error for a data file that cannot be reached from its table's location.
 func errOutsideTable(folder, path string) error {
-	return param.Errorf(param.Invalid, "%s: the table has files in another location, such as %s, which cannot be read from here: read the table where it was written, or copy it with its files using the tool that writes it", folder, path)
+	return param.Errorf(param.Invalid, "%s: the table has files in another location, such as %s, which cannot be "+
+		"read from here: read the table where it was written, or copy it with its files using the tool that writes it",
+		folder, path)
 }
 
 // uploadedDir is the uploaded directory of a Delta or Iceberg table.
@@ -140,7 +143,9 @@ func (d uploadedDir) Open(_ context.Context, path string) (lake.File, error) {
 	if scheme != "" || !strings.HasPrefix(name, filepath.Clean(d.path)+"/") {
 		return nil, errOutsideTable(d.path, path)
 	}
-	i, found := slices.BinarySearchFunc(d.files, name, func(f objectstore.Object, name string) int { return strings.Compare(f.Name(), name) })
+	i, found := slices.BinarySearchFunc(d.files, name, func(f objectstore.Object, name string) int {
+		return strings.Compare(f.Name(), name)
+	})
 	if !found {
 		return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}
 	}

@@ -38,7 +38,8 @@ func At(ctx context.Context, name string, access *objectstore.Access) (folder *R
 		folder.Directory = localDir{access, name}
 		folder.Kind = cmp.Or(folder.Kind, datafile.TableIn(name))
 	} else {
-		if scheme, _ := lake.Scheme(name); access.Remote == nil || scheme == "http" || scheme == "https" || strings.ContainsAny(name, "*?[") {
+		if scheme, _ := lake.Scheme(name); access.Remote == nil || scheme == "http" || scheme == "https" ||
+			strings.ContainsAny(name, "*?[") {
 			return nil, nil // HTTP servers and globs cannot be listed as a directory
 		}
 		folder.Directory = &bucketDir{access, strings.TrimRight(name, "/") + "/"}
@@ -86,4 +87,7 @@ func CheckPart(ctx context.Context, url string, access *objectstore.Access) erro
 }
 
 // readers read table metadata, by table format.
-var readers = map[string]func(context.Context, lake.Directory, lake.VersionSelector) (*lake.Table, error){"Delta": delta.Read, "Iceberg": iceberg.Read}
+var readers = map[string]func(context.Context, lake.Directory, lake.VersionSelector) (*lake.Table, error){
+	"Delta":   delta.Read,
+	"Iceberg": iceberg.Read,
+}

@@ -42,7 +42,8 @@ func (folder *Root) Read(ctx context.Context, q Query) (*Table, error) {
 	if q.AsOf != "" {
 		at, err := table.ParseTime(q.AsOf)
 		if err != nil {
-			return nil, param.Errorf(param.Invalid, "%s: %s is not a valid time: write it as 2024-01-31 or 2024-01-31T07:05:00Z", q.Path, table.Quote(q.AsOf))
+			return nil, param.Errorf(param.Invalid, "%s: %s is not a valid time: write it as 2024-01-31 or "+
+				"2024-01-31T07:05:00Z", q.Path, table.Quote(q.AsOf))
 		}
 		want.AsOf = new(at.UnixMilli())
 	}
@@ -125,6 +126,7 @@ func (t *Table) partitionValues() []string {
 	return slices.DeleteFunc(values, func(value string) bool { return value == "" })
 }
 
+// PathsOf returns the partition of each file.
 func PathsOf(files []partition.File) []partition.Path {
 	return buffer.Map(files, func(f partition.File) partition.Path { return f.Path })
 }
