@@ -5,7 +5,7 @@ import "parley/internal/job/kind"
 // RunRules is the version of this release's training rules: its arithmetic, its division of the work, and the messages
 // of a job. Raise it when any of these changes, and keep no code for the earlier version. Nodes of different versions
 // then never work on the same job, and interrupted jobs are migrated (docs/adr/0050-one-implementation.md).
-const RunRules = 14
+const RunRules = 15
 
 // Run.Rules never selects an algorithm. The methods below say only what the checkpoints of earlier versions mean: which
 // rows and features their parameters belong to, and in which units and layout they are stored. Version 1 is written as 0.
@@ -45,6 +45,10 @@ func (j *Job) SparseCounts() bool {
 func (j *Job) MayHaveShortState() bool {
 	return j.Run.Rules < 3 || j.Run.Rules < 14 && j.Method().Name == "hals"
 }
+
+// MayHaveOtherHistory reports whether the job's checkpoints may have the L-BFGS history and line search of an additive
+// model in the layout of release 0.6.0. They also lack the last slot of today's solver.
+func (j *Job) MayHaveOtherHistory() bool { return j.Run.Rules < 15 && j.Method().HasTerms }
 
 // HasRoughTopics reports whether the job's saved nmf model finds a row's topic weights by coordinate descent alone.
 func (r *Run) HasRoughTopics() bool { return r.Rules < 9 }

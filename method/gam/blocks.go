@@ -27,6 +27,7 @@ type vectors struct {
 // all keys add the blocks in a fixed binary tree, so that their rounding does not depend on where the ranges are cut.
 type block struct {
 	lo, hi int
+	isBias bool         // the block has the biases, one key for each output
 	runs   []penaltyRun // of a block whose keys are independent; a later one overrides an earlier one
 
 	// These are set instead for a term whose Hessian is a band matrix.
@@ -70,8 +71,11 @@ func (v *vectors) newBlock(keys plan.AdditiveBlock) block {
 		b.factors = make([]factor, m.outputs)
 	case keys.Lo < param.Key(m.columns*m.outputs):
 		b.runs = v.runsOf(keys.Span)
-	case m.warm:
-		b.runs = all(slices.Repeat([]float32{biasPenalty}, m.outputs))
+	default:
+		b.isBias = true
+		if m.warm {
+			b.runs = all(slices.Repeat([]float32{biasPenalty}, m.outputs))
+		}
 	}
 	return b
 }
@@ -100,23 +104,36 @@ func (v *vectors) runsOf(keys param.Span) (runs []penaltyRun) {
 	return runs
 }
 
-// eachSegment visits all segments, on all cores.
-func (v *vectors) eachSegment(visit func(*segment)) {
-	v.sum(0, func(p *segment, _ []float64) { visit(p) })
+// storedBlock is a block together with the vectors of its range. It implements lbfgs.Block.
+type storedBlock struct {
+	vectors *vectors
+	*block
+}
+
+// Slot returns the block's part of a vector.
+func (b storedBlock) Slot(s int) []float32 { return b.vectors.Slot(s)[b.lo:b.hi] }
+
+// eachSegment visits the block's segments, one for each output.
+func (b storedBlock) eachSegment(visit func(*segment)) {
+	p := &segment{vectors: b.vectors, block: b.block, memory: segmentMemory.Get().(*[][]float64)}
+	defer segmentMemory.Put(p.memory)
+	for ; p.k < b.vectors.method.outputs && p.lo < p.hi; p.k++ {
+		p.used = 0
+		visit(p)
+	}
+}
+
+// each visits all blocks, on all cores.
+func (v *vectors) each(visit func(storedBlock)) {
+	v.sum(0, func(b storedBlock, _ []float64) { visit(b) })
 }
 
 // sum returns the range's share of n sums over all keys, encoded by linalg.TreeSum.Append. add adds the share of one
-// segment, and is called concurrently.
-func (v *vectors) sum(n int, add func(p *segment, sums []float64)) []float64 {
+// block, and is called concurrently.
+func (v *vectors) sum(n int, add func(b storedBlock, sums []float64)) []float64 {
 	const keyWork = 10
 	leaves := make([]float64, len(v.blocks)*n)
-	parallel.Do(len(v.blocks), keyWork*v.Keys, func(i int) {
-		p := &segment{vectors: v, block: &v.blocks[i], memory: segmentMemory.Get().(*[][]float64)}
-		defer segmentMemory.Put(p.memory)
-		for ; p.k < v.method.outputs && p.lo < p.hi; p.k, p.used = p.k+1, 0 {
-			add(p, leaves[i*n:][:n])
-		}
-	})
+	parallel.Do(len(v.blocks), keyWork*v.Keys, func(i int) { add(storedBlock{v, &v.blocks[i]}, leaves[i*n:][:n]) })
 	tree := linalg.NewTreeSum(n)
 	for i := range v.blocks {
 		tree.Add(v.firstLeaf+i, leaves[i*n:][:n])
@@ -216,8 +233,8 @@ func (p *segment) penalize() (gradient []float64, penalty float64) {
 }
 
 // preconditioner returns a function that multiplies a vector by the inverse of a block-diagonal approximation of the
-// Hessian at the starting point. Each term is a block, and each weight is a block of its own. The function returns 0
-// for the parameters that must not change.
+// Hessian, as it was last measured. Each term is a block, and each weight is a block of its own. The function returns
+// 0 for the parameters that must not change.
 func (p *segment) preconditioner() func(x []float64) {
 	switch {
 	case p.shape != nil && p.strength() == 0:

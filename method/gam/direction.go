@@ -5,120 +5,152 @@ import (
 	"parley/internal/linalg/buffer"
 )
 
-// The two-loop recursion of L-BFGS takes one dot product after another, each of which would be a round. But all its
-// vectors are combinations of the gradient g and the pairs s, y, with or without the inverse preconditioner M⁻¹. So the
-// ranges sum the dot products of those at once, and run the recursion on the coefficients (Chen, Wang and Zhou,
-// "Large-scale L-BFGS using MapReduce", 2014).
+// This file computes the search direction, by lbfgs.Recursion with the preconditioner P of additive models.
+//
+// P is made of the inverse Hessians of the single terms and weights, D⁻¹ (segment.preconditioner). Every term and every
+// categorical feature can shift all margins by a constant, just as the bias does. With D⁻¹ alone, all of them would
+// correct the mean error at once, and so overshoot it many times over. P therefore works as if each parameter's column
+// were centered. With μ for the columns' sums over the rows and h for the sum of the rows, both weighted by the second
+// derivative of the loss, P·v is found in three steps for each output:
+//
+//  1. Center v: subtract μ·c, where c = v[bias]/h. μ is 0 for the bias itself.
+//  2. Multiply by D⁻¹.
+//  3. Undo the centering: subtract the result's product with μ/h from the bias.
+//
+// The recursion's second loop needs the products y_i·P·q, where y_i is the change of the gradient i steps ago, and q is
+// the result of the first loop. Summing those would take another round, and so would the centering. But q = g - Σ α_j·y_j
+// for the gradient g, and every step is linear. So all follows from the products of g, μ and the y_i under D⁻¹, which
+// the ranges sum together with those of the first loop (Chen, Wang and Zhou, "Large-scale L-BFGS using MapReduce", 2014).
 
-// products are the dot products from which the direction follows. v₀ is g, and v₁, v₂, … are the y of the pairs, from
-// the latest to the earliest.
+// vectorCount is the number of the vectors v_i: v_0 is g, and v_(1+i) is y_i.
+const vectorCount = 1 + history
+
+// firstScale is the length of a step without history. The preconditioner treats the terms as independent, though pairs
+// repeat their features' curves and features are correlated, so a whole step would often overshoot and be rejected.
+const firstScale = 0.5
+
+// products are the dot products over all keys from which the direction follows. One centering for each output follows
+// them in the sums of a round.
 type products struct {
-	solved [1 + history][1 + history]float64 // vᵢ·M⁻¹·vⱼ, for j ≤ i
-	steps  [history][1 + history]float64     // sᵢ·vⱼ, for g and the y that are not earlier than sᵢ
+	firstLoop [history * (history + 1)]float64  // see lbfgs.Recursion.Products
+	solved    [vectorCount][vectorCount]float64 // v_i·D⁻¹·v_j, for j ≤ i
 }
 
-// productCount is the number of float64s in products.
-const productCount = (1 + 2*history) * (1 + history)
-
-// productsOf returns a view of productCount sums.
-func productsOf(sums []float64) *products { return &buffer.View[products](sums)[0] }
-
-// kept returns the number of pairs in the history.
-func (s *optimizer) kept() int { return min(s.iterations, history) }
-
-// pair returns the step s and the change of the gradient y of an iteration. The latest has the age 0.
-func (s *optimizer) pair(age int) (step, change []float32) {
-	slot := slotHistory + 2*((s.iterations-1-age)%history)
-	return s.Slot(slot), s.Slot(slot + 1)
+// centering has the sums over one output's keys that turn products under D⁻¹ into products under P.
+type centering struct {
+	curvature float64              // h
+	biases    [vectorCount]float64 // v_i[bias]
+	solved    [vectorCount]float64 // μ·D⁻¹·v_i
+	norm      float64              // μ·D⁻¹·μ
 }
 
-// gradients returns a segment of the vectors v of products.
-func (s *optimizer) gradients(p *segment) [][]float64 {
-	v := [][]float64{p.load(s.Slot(slotGradient))}
-	for age := range s.kept() {
-		_, change := s.pair(age)
-		v = append(v, p.load(change))
-	}
-	return v
+// These are the numbers of float64s in the two types.
+const (
+	productCount   = history*(history+1) + vectorCount*vectorCount
+	centeringCount = 2 + 2*vectorCount
+)
+
+// productsOf returns a view of the sums of a round.
+func productsOf(sums []float64) (*products, []centering) {
+	return &buffer.View[products](sums[:productCount])[0], buffer.View[centering](sums[productCount:])
 }
 
-// addProducts adds a segment's share of the products to sums.
-func (s *optimizer) addProducts(p *segment, sums []float64) {
-	dots, v, solve, solved := productsOf(sums), s.gradients(p), p.preconditioner(), p.vector()
-	for i := range v {
-		copy(solved, v[i])
+// addProducts adds a block's share of the products to sums.
+func (s *optimizer) addProducts(b storedBlock, sums []float64) {
+	dots, outputs := productsOf(sums)
+	s.recursion.SumProducts(b, dots.firstLoop[:])
+	b.eachSegment(func(p *segment) {
+		v := [][]float64{p.load(s.Slot(slotGradient))}
+		for i := range s.recursion.Kept() {
+			_, change := s.recursion.Pair(&s.Vectors, i)
+			v = append(v, p.load(change))
+		}
+		own := &outputs[p.k]
+		solve := p.preconditioner()
+		columnSums := p.load(s.Slot(s.slotColumnSums()))
+		solved := p.vector()
+		for i := range v {
+			copy(solved, v[i])
+			solve(solved)
+			for j := range i + 1 {
+				dots.solved[i][j] += linalg.Dot(solved, v[j])
+			}
+			own.solved[i] += linalg.Dot(solved, columnSums)
+		}
+		copy(solved, columnSums)
 		solve(solved)
-		for j := range i + 1 {
-			dots.solved[i][j] += linalg.Dot(solved, v[j])
+		own.norm += linalg.Dot(solved, columnSums)
+		if p.isBias {
+			own.curvature = p.load(s.Slot(slotDiagonal))[0]
+			for i := range v {
+				own.biases[i] = v[i][0]
+			}
 		}
-	}
-	for age := range s.kept() {
-		step, _ := s.pair(age)
-		own := p.load(step)
-		for j := range age + 2 {
-			dots.steps[age][j] += linalg.Dot(own, v[j])
-		}
-	}
-}
-
-// setDirection sets the direction of the next step, and the slope along it.
-func (s *optimizer) setDirection(dots *products) {
-	d := dots.recurse(s.kept())
-	s.slope = d.dot(dots, 0)
-	s.eachSegment(func(p *segment) {
-		direction := p.vector()
-		clear(direction)
-		for j, v := range s.gradients(p) {
-			linalg.AddScaled(direction, v, d.solved[j])
-		}
-		p.preconditioner()(direction)
-		for age := range s.kept() {
-			step, _ := s.pair(age)
-			linalg.AddScaled(direction, p.load(step), d.steps[age])
-		}
-		p.store(s.Slot(slotDirection), direction)
 	})
 }
 
-// combination has the coefficients of a vector: M⁻¹·Σ solved[j]·vⱼ + Σ steps[i]·sᵢ.
-type combination struct {
-	solved [1 + history]float64
-	steps  [history]float64
+// setDirection sets the direction from the totals of addProducts, and begins the line search along it. slotWork must
+// hold the gradient.
+func (s *optimizer) setDirection(sums []float64) {
+	r := &s.recursion
+	dots, outputs := productsOf(sums)
+	for k := range outputs {
+		outputs[k].center(dots)
+	}
+	r.FirstLoop(dots.firstLoop[:])
+	var q [vectorCount]float64 // the coefficients of q = Σ q[i]·v_i
+	q[0] = 1
+	linalg.AddScaled(q[1:][:r.Kept()], r.Alpha[:r.Kept()], -1)
+	r.SetScale(dots.solved[1][1], firstScale)
+	withChanges := make([]float64, r.Kept())
+	for i := range withChanges {
+		withChanges[i] = dots.times(1+i, q)
+	}
+	multiples := r.SecondLoop(withChanges)
+	s.each(func(b storedBlock) {
+		r.SubtractChanges(b)
+		b.eachSegment(func(p *segment) { s.precondition(p, &outputs[p.k], q) })
+		r.AddSteps(b, multiples)
+	})
+	s.line.Begin(r)
 }
 
-// dot returns the product of the vector and vⱼ. The vector must have no step that is later than vⱼ.
-func (c *combination) dot(dots *products, j int) (sum float64) {
-	for i, x := range c.solved {
+// precondition multiplies a segment of slotWork by P. The whole vector is Σ q[i]·v_i.
+func (s *optimizer) precondition(p *segment, own *centering, q [vectorCount]float64) {
+	c := own.perCurvature(linalg.Dot(q[:], own.biases[:]))
+	work := p.load(s.Slot(slotWork))
+	linalg.AddScaled(work, p.load(s.Slot(s.slotColumnSums())), -c)
+	p.preconditioner()(work)
+	if p.isBias {
+		work[0] -= own.perCurvature(linalg.Dot(q[:], own.solved[:]) - float64(c*own.norm))
+	}
+	p.store(s.Slot(slotWork), work)
+}
+
+// perCurvature returns x/h. If no row has any curvature it returns 0, which leaves out the centering.
+func (c *centering) perCurvature(x float64) float64 {
+	if c.curvature > 0 {
+		return x / c.curvature
+	}
+	return 0
+}
+
+// center changes one output's share of the products v_i·D⁻¹·v_j to v_i·P·v_j, which is the product of v_i - μ·c_i and
+// v_j - μ·c_j under D⁻¹.
+func (c *centering) center(dots *products) {
+	for i := range vectorCount {
+		ci := c.perCurvature(c.biases[i])
+		for j := range i + 1 {
+			cj := c.perCurvature(c.biases[j])
+			dots.solved[i][j] += float64(ci*cj*c.norm) - float64(ci*c.solved[j]) - float64(cj*c.solved[i])
+		}
+	}
+}
+
+// times returns the product of v_i and Σ q[j]·v_j under the preconditioner, which is symmetric.
+func (dots *products) times(i int, q [vectorCount]float64) (sum float64) {
+	for j, x := range q {
 		sum += float64(x * dots.solved[max(i, j)][min(i, j)])
 	}
-	for i, x := range c.steps {
-		sum += float64(x * dots.steps[i][j])
-	}
 	return sum
-}
-
-// recurse is the two-loop recursion over so many pairs. It skips those without a positive curvature, and scales the
-// preconditioner to the curvature of the latest other one.
-func (dots *products) recurse(pairs int) (d combination) {
-	d.solved[0] = -1
-	scale, scaled := 1.0, false
-	var alphas [history]float64
-	for i := range pairs {
-		if curvature := dots.steps[i][1+i]; curvature > 0 {
-			alphas[i] = linalg.Dot(d.solved[:1+i], dots.steps[i][:1+i]) / curvature
-			d.solved[1+i] = -alphas[i]
-			if !scaled {
-				scale, scaled = curvature/dots.solved[1+i][1+i], true
-			}
-		}
-	}
-	for j := range d.solved {
-		d.solved[j] *= scale
-	}
-	for i := pairs - 1; i >= 0; i-- {
-		if curvature := dots.steps[i][1+i]; curvature > 0 {
-			d.steps[i] = alphas[i] - d.dot(dots, 1+i)/curvature
-		}
-	}
-	return d
 }

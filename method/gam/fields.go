@@ -56,7 +56,7 @@ func (p *pass) addCoded(original, b *coded.Block) {
 		}
 		f.multiplier.AddSums(own(p.gradient), none, plain, f.margins[k*n:][:n])
 		if p.measures() {
-			f.multiplier.AddSums(none, own(p.diagonal), plain, f.hessians[k*n:][:n])
+			f.multiplier.AddSums(own(p.columnSums), own(p.diagonal), plain, f.hessians[k*n:][:n])
 		}
 	}
 }

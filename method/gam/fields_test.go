@@ -78,9 +78,10 @@ func TestCodedBlockEqualsSparseRows(t *testing.T) {
 	defer store.Close()
 	for _, outputs := range []int{1, 3} {
 		w, model := testWorkers(t, outputs)
+		w.task.measures = true
 		b, rows := testBlock(outputs)
 		p, trains := &pass{workers: w}, w.Plan.Members(plan.SetTrain, 0, nil)
-		begin := func() { p.begin(w.pulled, []int{0, 2}, make([]float64, 2*len(w.pulled))) }
+		begin := func() { p.begin(w.pulled, []int{0, 2}, make([]float64, 3*len(w.pulled))) }
 		sums := func() []float64 {
 			_, n := w.linksOf(param.Span{Hi: param.Key(len(w.pulled))})
 			links := make([]float64, n)

@@ -4,9 +4,9 @@
 // Search runs once, on one trainer, over a bounded sample. It chooses knots, pairs and penalties, which make up a
 // basis.Basis, and fits the sample by backfitting. Starting from that fit, Method then minimizes the same convex
 // objective over all rows. An epoch has one pass, in which workers push the gradient at a point, and one step of
-// L-BFGS, which is preconditioned by the Hessians of the terms. The ranges divide the columns and the terms. They do
-// not talk to each other: each attaches its part of the sums over all keys to its responses, and worker 0 pushes the
-// totals back to all of them.
+// L-BFGS (method/linear/lbfgs), which is preconditioned by the Hessians of the terms. The ranges divide the columns and
+// the terms. They do not talk to each other: each attaches its part of the sums over all keys to its responses, and
+// worker 0 pushes the totals back to all of them.
 //
 // Terms used throughout the package:
 //
@@ -54,34 +54,55 @@ func New(j *job.Job) Method {
 	return Method{layout: l, tolerance: j.Run.Tolerance, warm: j.Model.Init != ""}
 }
 
-// totals are the scalars of a pass, which every range gets. In the first pass, the off-diagonal entries of the Hessians
-// of its terms follow them (see layout.linksOf).
+// totals are the scalars of a pass, which every range gets. If the pass measures the Hessians of the range's terms,
+// their off-diagonal entries follow (see layout.linksOf).
 type totals struct {
-	loss, weight float64
-	penalty      float64 // of the trial point; worker 0 relays it
+	loss   float64 // the weighted loss of the training rows
+	weight float64 // their total weight
+	// trial describes the trial point. The ranges have summed it, and worker 0 relays it.
+	trial [trialSums]float64
 }
 
-func (t *totals) fields() record.Fields { return record.Fields{&t.loss, &t.weight, &t.penalty} }
+// These index the sums over all keys that describe a trial point.
+const (
+	sumPenalty = iota // the penalty of the point
+	sumSlope          // the change of the objective from the accepted point, to first order
+	trialSums
+)
 
-// sumsPerKey returns the number of floats that a pass pushes for each key: the gradient, and in the first pass also the
-// diagonal of the Hessian.
-func sumsPerKey(round param.Round) int {
-	if round == 0 {
-		return 2
+func (t *totals) fields() record.Fields { return record.Fields{&t.loss, &t.weight, t.trial[:]} }
+
+// task is what the ranges ask of the next pass. Their attachments begin with it.
+type task struct {
+	done     bool // training has ended, so there is no pass
+	measures bool // the pass also sums the Hessians, for the preconditioner
+}
+
+func (t *task) fields() record.Fields { return record.Fields{&t.done, &t.measures} }
+
+// sumsPerKey returns the number of floats that the pass pushes for each key: the gradient, and if it measures, the
+// diagonal of the Hessian and the column's sum, which are both weighted by the rows' second derivatives.
+func (t task) sumsPerKey() int {
+	if t.measures {
+		return 3
 	}
 	return 1
 }
 
-// relayed returns the number of sums over all keys that a round needs: the penalty, or the products.
-func relayed(round param.Round) int {
+// relayed returns the number of sums over all keys that a round needs: those of the trial point, or the products.
+func (m Method) relayed(round param.Round) int {
 	if round%rounds == roundPass {
-		return 1
+		return trialSums
 	}
-	return productCount
+	return productCount + m.outputs*centeringCount
 }
 
 // Slots implements ps.Method.
-func (m Method) Slots() int {
+func (m Method) Slots() int { return m.slotColumnSums() + 1 }
+
+// slotColumnSums returns the last slot, which has each column's sum over the rows, weighted by their second derivatives.
+// The preconditioner centers the columns with it.
+func (m Method) slotColumnSums() int {
 	if m.warm {
 		return slotPrior + 1
 	}

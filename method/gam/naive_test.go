@@ -130,12 +130,14 @@ type naive struct {
 
 	point, gradient []float64
 	objective       float64
-	curvatures      [][]float64 // at the starting point, by row and output
+	curvatures      [][]float64 // as they were last measured, by row and output
+	reach           float64
+	accepted        int
 	steps, changes  [][]float64 // the latest first
 }
 
 func newNaive(m Method, shards shardList, start []float64) *naive {
-	n, places := &naive{Method: m, prior: make([]float64, len(start)), point: start}, make([]basis.Place, len(m.Axes))
+	n, places := &naive{Method: m, prior: make([]float64, len(start)), point: start, reach: 1}, make([]basis.Place, len(m.Axes))
 	for _, rows := range shards {
 		for i, label := range rows.Labels {
 			columns, values, _ := rows.Known(i, testColumns)
@@ -227,8 +229,29 @@ func (n *naive) evaluate(point []float64) (objective float64, gradient []float64
 	return objective, gradient, curvatures
 }
 
-// precondition returns x times the inverse of the Hessian's diagonal blocks.
+// precondition is solveBlocks for a model whose columns have their weighted means subtracted.
 func (n *naive) precondition(x []float64) []float64 {
+	means, centered, bias := make([]float64, len(x)), slices.Clone(x), n.each-1
+	for k := range n.outputs {
+		own := n.output(means, k)
+		for r, row := range n.rows {
+			for i, x := range row {
+				own[i] += n.curvatures[r][k] * x
+			}
+		}
+		floats.Scale(1/own[bias], own)
+		own[bias] = 0
+		floats.AddScaled(n.output(centered, k), -n.output(x, k)[bias], own)
+	}
+	result := n.solveBlocks(centered)
+	for k := range n.outputs {
+		n.output(result, k)[bias] -= floats.Dot(n.output(result, k), n.output(means, k))
+	}
+	return result
+}
+
+// solveBlocks returns x times the inverse of the Hessian's diagonal blocks.
+func (n *naive) solveBlocks(x []float64) []float64 {
 	result := make([]float64, len(x))
 	for k := range n.outputs {
 		from, to, diagonal := n.output(x, k), n.output(result, k), make([]float64, n.each)
@@ -292,23 +315,29 @@ func (n *naive) direction() []float64 {
 
 // step moves to the next accepted point, and returns the number of passes that this takes.
 func (n *naive) step() (passes int) {
-	d, length := n.direction(), 1.0
+	d, length := n.direction(), n.reach
 	if len(n.steps) == 0 {
-		length = 1 / math.Sqrt(float64(1+len(n.Terms)+len(n.Groups)))
+		length /= 2
 	}
 	for passes = 1; ; passes++ {
 		trial := floats.AddScaledTo(make([]float64, len(d)), n.point, length, d)
 		makeMonotone(n.axis(0), n.effects(trial, 0))
-		objective, gradient, _ := n.evaluate(trial)
-		if objective < n.objective || passes > maxBacktracks {
+		objective, gradient, curvatures := n.evaluate(trial)
+		step := floats.SubTo(make([]float64, len(d)), trial, n.point)
+		change, slope := objective-n.objective, floats.Dot(n.gradient, step)
+		if change < min(0, 1e-4*slope) || passes == 20 {
 			kept := min(len(n.steps), history-1)
-			n.steps = slices.Insert(n.steps[:kept], 0, floats.SubTo(d, trial, n.point))
+			n.steps = slices.Insert(n.steps[:kept], 0, step)
 			n.changes = slices.Insert(n.changes[:kept], 0, floats.SubTo(n.gradient, gradient, n.gradient))
 			n.point, n.gradient, n.objective = trial, gradient, objective
+			n.reach = min(1, max(0.1, 4*n.reach))
+			if n.accepted++; n.accepted%measureEvery == 0 {
+				n.curvatures = curvatures
+			}
 			return passes
 		}
-		expected := -floats.Dot(n.gradient, d) * length
-		length *= max(0.1, expected/(2*(objective-n.objective+expected)))
+		factor := min(0.5, max(0.1, -slope/(2*(change-slope))))
+		length, n.reach = length*factor, n.reach*factor
 	}
 }
 
@@ -324,7 +353,7 @@ func TestStepsEqualNaiveSolver(t *testing.T) {
 		t.Run(fmt.Sprintf("%+v", v), func(t *testing.T) {
 			p, start := v.plan(t, 3)
 			c, n, epochs := newCluster(t, p, v.shards()), newNaive(New(p.Job), v.shards(), start), 1
-			for step := range history + 4 {
+			for step := range measureEvery + 2 {
 				epochs += n.step()
 				c.run(t, 2, param.Round(epochs*rounds))
 				if d := floats.Distance(byOutput(c.model(), n.outputs), n.point, math.Inf(1)); !(d < 1e-3) {
@@ -345,7 +374,7 @@ func TestStepsEqualNaiveSolver(t *testing.T) {
 
 // TestSameBitsOnAnyCluster also restores the ranges from their snapshots, and replaces the trainers, after every round.
 func TestSameBitsOnAnyCluster(t *testing.T) {
-	const last = 12 * rounds
+	const last = (measureEvery + 4) * rounds
 	for _, v := range variants {
 		var want []float32
 		for _, ranges := range []int{1, 2, 3, 6, 32} {

@@ -16,11 +16,12 @@ type pass struct {
 	point   []float32 // the trial point
 	trained int64
 	totals
-	// sums has gradient, and in the first pass also diagonal (of the Hessian). The rows add to those of the columns and
-	// the bias. cellGradients and moments are the sums of sumGradients and sumHessians, and are indexed like cells.
-	sums, gradient, diagonal []float64
-	cellGradients            [][]float64
-	moments                  [][]float64
+	// sums has gradient, and in a pass that measures also diagonal (of the Hessian) and columnSums (see
+	// Method.slotColumnSums). The rows add to those of the columns and the bias. cellGradients and moments are the sums
+	// of sumGradients and sumHessians, and are indexed like cells.
+	sums, gradient, diagonal, columnSums []float64
+	cellGradients                        [][]float64
+	moments                              [][]float64
 	// For the current block, by output and row. derive overwrites the margins with the gradients.
 	margins, hessians, losses []float64
 	coded                     *fieldPass // nil until it is needed
@@ -39,8 +40,11 @@ func (p *pass) begin(point []float32, slopes []int, sums []float64) {
 	}
 	p.cellsOnce.Do(p.setCells)
 	p.trained, p.totals = 0, totals{}
-	p.sums, p.gradient, p.diagonal, p.moments = sums, sums[:len(point)], sums[len(point):], nil
+	p.sums, p.gradient = sums, sums[:len(point)]
+	p.moments = nil
 	if p.measures() {
+		p.diagonal = sums[len(point):][:len(point)]
+		p.columnSums = sums[2*len(point):]
 		p.moments = make([][]float64, len(p.cells))
 	}
 	p.cellGradients = buffer.Resize(p.cellGradients, len(p.cells))
@@ -85,6 +89,7 @@ func (p *pass) add(d *design) {
 			linalg.ScatterAxpy(gradient, columns, values, g[i])
 			if p.measures() {
 				linalg.ScatterSquares(p.output(p.diagonal, k), columns, values, h[i])
+				linalg.ScatterAxpy(p.output(p.columnSums, k), columns, values, h[i])
 			}
 		}
 		if p.measures() {
@@ -152,8 +157,8 @@ func (p *pass) derive(d *design) {
 	}
 }
 
-// end completes the sums, and orders them by key. In the first pass, links gets the off-diagonal entries of the
-// Hessians, in the order of layout.linksOf.
+// end completes the sums, and orders them by key. In a pass that measures, links gets the off-diagonal entries of
+// the Hessians, in the order of layout.linksOf.
 func (p *pass) end(links []float64) {
 	for term, s := range p.shapes {
 		for k := range p.outputs {
@@ -178,8 +183,8 @@ func (p *pass) end(links []float64) {
 	}
 }
 
-// putHessian divides a term's Hessian for output k between the diagonal and links. For a curve, it also sets the
-// diagonal element of the slope.
+// putHessian divides a term's Hessian for output k between the diagonal and links. It also sets the sums of the term's
+// columns, and for a curve the same two numbers of the slope.
 func (p *pass) putHessian(links []float64, k, term int) {
 	s, moments, diagonal := p.shapes[term], p.moments[k*len(p.shapes)+term], p.output(p.diagonal, k)
 	if moments == nil {
@@ -192,7 +197,11 @@ func (p *pass) putHessian(links []float64, k, term int) {
 			links[node*len(entries)+i] = row[e]
 		}
 	}
+	// A row's interpolation weights add up to 1, so the Hessian times a vector of ones has the sums of its columns.
+	columnSums := p.output(p.columnSums, k)
+	s.times(p.effects(columnSums, term), hessian, slices.Repeat([]float64{1}, s.size))
 	if term < len(p.lines) {
+		columnSums[p.slopes[term]] = linalg.Dot(p.effects(columnSums, term), p.lines[term].values)
 		product := make([]float64, s.size)
 		s.times(product, hessian, p.lines[term].values)
 		diagonal[p.slopes[term]] = linalg.Dot(product, p.lines[term].values)

@@ -7,7 +7,6 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
-	"parley/internal/storage/record"
 	"parley/method/gam/additive"
 	"parley/method/softmax"
 	"parley/trainer"
@@ -25,6 +24,7 @@ type workers struct {
 
 	// These belong to the current round.
 	round     param.Round
+	task      task
 	pulled    []float32   // the trial point, at the columns of the trainer's rows and in the tail
 	relay     []float64   // the totals of the ranges' sums, which worker 0 pushes back to them
 	cells     [][]float64 // the cell coefficients at the trial point, by output and term; nil for unused terms
@@ -65,27 +65,27 @@ func (w *workers) Keys(round param.Round) *trainer.ColumnPartition {
 }
 
 // measures reports whether the round also sums the Hessians.
-func (w *workers) measures() bool { return w.round == 0 }
+func (w *workers) measures() bool { return w.task.measures }
 
 // Read adds up the ranges' attachments (see optimizer.Attachment), and takes the trial point.
 func (w *workers) Read(front *trainer.Worker) (ended bool, err error) {
-	tree := linalg.NewTreeSum(relayed(w.round))
+	tree := linalg.NewTreeSum(w.relayed(w.round))
 	for id := range param.RangeID(len(w.Plan.Ranges)) {
-		var done bool
-		sums, err := record.Fields{&done}.Cut(front.Attachment(id))
+		var asked task
+		sums, err := asked.fields().Cut(front.Attachment(id))
 		if err == nil {
 			err = tree.Merge(linalg.FromWords(nil, sums))
 		}
-		if err == nil && id > 0 && done != ended {
+		if err == nil && id > 0 && asked != w.task {
 			err = errors.New("its solver state differs from that of range 0")
 		}
 		if err != nil {
 			return false, param.Errorf(param.Invalid, "range %d: %w", id, err)
 		}
-		ended = done
+		w.task = asked
 	}
 	w.pulled, w.relay, w.cellsOnce = front.State(), tree.Total(), new(sync.Once)
-	return ended && w.round%rounds == roundPass, nil
+	return w.task.done && w.round%rounds == roundPass, nil
 }
 
 func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error) {
@@ -94,7 +94,7 @@ func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error
 	}
 	p, own := w.passes.Get().(*pass), w.Begin(a, w.pulled)
 	defer w.passes.Put(p)
-	p.begin(own.State, own.Places(w.slopeColumns()), w.Sums(sumsPerKey(w.round)*len(own.State)))
+	p.begin(own.State, own.Places(w.slopeColumns()), w.Sums(w.task.sumsPerKey()*len(own.State)))
 	var err error
 	if w.host.HasBlocks() {
 		err = own.EachCodedBlock(p.addCoded)
@@ -116,7 +116,7 @@ func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error
 		clear(links)
 	}
 	if a.Worker() == 0 {
-		p.penalty = w.relay[0]
+		copy(p.trial[:], w.relay)
 	}
 	c.Append(p.fields().Append(nil))
 	return c, nil

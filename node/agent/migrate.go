@@ -40,6 +40,21 @@ func migrateSnapshot(s *ps.Snapshot, spec ps.Spec, version param.Version) {
 	}
 }
 
+// restartSolver makes an additive model's solver begin anew at the accepted point of a snapshot, if the snapshot is of an
+// earlier release (job.Job.MayHaveOtherHistory). That costs a pass or two, and leads to the same optimum. The snapshots
+// that this release writes for the same job have a memory of another length, and stay as they are.
+func restartSolver(s *ps.Snapshot, spec ps.Spec) {
+	initial := ps.NewRange(spec).Snapshot().Memory
+	if len(s.Memory) == len(initial) {
+		return
+	}
+	s.Memory = initial
+	keys := len(s.State) / (spec.Slots() - 1) // the last slot is new, and the first pass fills it
+	s.State = append(s.State, make([]float32, keys)...)
+	trial, accepted := s.State[:keys], s.State[keys:2*keys]
+	copy(trial, accepted)
+}
+
 // applySeed sets new ranges to the weights in an order, to those of model.start_from, or to those of a retired solver's
 // checkpoint. Each server reads all of such a checkpoint's weights, as every trainer of its job does.
 func (w *jobRanges) applySeed(m *parleyv1.Create, ranges []*ps.Range) error {

@@ -89,6 +89,9 @@ func (w *jobRanges) restore(store checkpoint.Store, m *parleyv1.Create, specs []
 				if err == nil && j.MayHaveShortState() {
 					migrateSnapshot(s, spec, param.Version(from.GetVersion()))
 				}
+				if err == nil && j.MayHaveOtherHistory() {
+					restartSolver(s, spec)
+				}
 				return s, err
 			})
 			return err

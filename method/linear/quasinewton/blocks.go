@@ -6,19 +6,24 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
+	"parley/method/linear/lbfgs"
 	"parley/ps/optim"
 )
 
-// The solver stores several floats for each key (parameter), called slots. One slot of all keys forms a vector.
+// The solver stores several floats for each key (parameter), called slots. One slot of all keys forms a vector. The
+// first four are those of package lbfgs.
 const (
-	slotTrial    = iota // the trial point, which the workers evaluate in the next pass
-	slotPoint           // the last accepted point, which is the model
-	slotGradient        // the gradient of the loss and the L2 penalties at the accepted point
-	slotWork            // the vector of the two-loop recursion, and then the search direction
-	slotPrior           // the value towards which the L2 penalty pulls: 0, or the weight of a warm start
-	slotMean            // the mean of the key's column, with rows weighted by the second derivative for its output
-	slotVariance        // the variance of the key's column, with the same weights
-	slotHistory         // the first slot of the L-BFGS history, which has a pair s, y for each remembered step
+	slotTrial    = lbfgs.SlotTrial    // the trial point, which the workers evaluate in the next pass
+	slotPoint    = lbfgs.SlotPoint    // the last accepted point, which is the model
+	slotGradient = lbfgs.SlotGradient // the gradient of the loss and the L2 penalties at the accepted point
+	slotWork     = lbfgs.SlotWork     // the vector of the two-loop recursion, and then the search direction
+)
+
+const (
+	slotPrior    = lbfgs.FirstOwnSlot + iota // the value towards which the L2 penalty pulls: 0, or the weight of a warm start
+	slotMean                                 // the mean of the key's column, with rows weighted by the second derivative for its output
+	slotVariance                             // the variance of the key's column, with the same weights
+	slotHistory                              // the first slot of the L-BFGS history, which has a pair s, y for each remembered step
 )
 
 // block has the stored keys of PathSettings.BlockColumns adjacent columns, at the positions lo to hi of a range's
@@ -29,7 +34,8 @@ type block struct {
 	leaf, lo, hi int
 }
 
-func (b block) slot(s int) []float32 { return b.State[s*b.Keys:][b.lo:b.hi] }
+// Slot implements lbfgs.Block.
+func (b block) Slot(s int) []float32 { return b.State[s*b.Keys:][b.lo:b.hi] }
 
 // penalized returns the part of the block to which the penalties apply, which normally excludes the biases.
 func (b block) penalized() block {

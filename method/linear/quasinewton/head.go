@@ -18,7 +18,7 @@ type headSolver struct {
 	// penalty, as of the last factorization. A column's correlations are scaled by the square root of its share.
 	// The shares of regular columns (see regularVariance) are negated.
 	shares []float64
-	// solution has y·P·y (see recursion.scale), followed by the solved vector of each output.
+	// solution has y·P·y (see lbfgs.Recursion.Scale), followed by the solved vector of each output.
 	solution []float64
 	factor   linalg.Triangle // the Cholesky factor, computed on demand from gram and shares
 	memory   packedGram      // holds the rows of factor

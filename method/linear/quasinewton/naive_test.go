@@ -275,7 +275,7 @@ func difference(a, b []float64) []float64 { return floats.SubTo(make([]float64, 
 // long, for the line search to shorten it.
 func (n *naive) follow(epochs int) {
 	s := n.solvers[0]
-	slot := func(i int) []float64 { return linalg.Doubles(s.between(0, s.Keys).slot(i)) }
+	slot := func(i int) []float64 { return linalg.Doubles(s.between(0, s.Keys).Slot(i)) }
 	var direction []float64
 	length, reach, rejections := 0.0, 1.0, 0
 	for epoch := range epochs {
@@ -289,7 +289,7 @@ func (n *naive) follow(epochs int) {
 			}
 			reach = min(1, max(0.1, 4*reach))
 			if epoch == 2 {
-				reach, s.reach = 6, 6
+				reach, s.line.Reach = 6, 6
 			}
 			length, direction = reach, nil
 		}

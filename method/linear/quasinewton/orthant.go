@@ -1,7 +1,5 @@
 package quasinewton
 
-import "parley/internal/linalg"
-
 // With an L1 penalty the method is OWL-QN (Andrew and Gao, 2007). No weight may change its sign within a step, so the
 // step stays in one orthant, where the objective is smooth.
 
@@ -20,9 +18,9 @@ func (s *solver) pseudoGradient(b block, i int, weight, gradient float32) float3
 
 // setPseudoGradient sets dst to the pseudo-gradient at the accepted point, which without L1 is just the gradient.
 func (s *solver) setPseudoGradient(dst []float32, b block) {
-	copy(dst, b.slot(slotGradient))
+	copy(dst, b.Slot(slotGradient))
 	if s.l1 > 0 {
-		for i, weight := range b.penalized().slot(slotPoint) {
+		for i, weight := range b.penalized().Slot(slotPoint) {
 			dst[i] = s.pseudoGradient(b, i, weight, dst[i])
 		}
 	}
@@ -30,27 +28,23 @@ func (s *solver) setPseudoGradient(dst []float32, b block) {
 
 // maskInactive zeroes the elements of x whose weights the L1 penalty holds at 0.
 func (s *solver) maskInactive(b block, x []float32) {
-	gradient := b.slot(slotGradient)
-	for i, weight := range b.penalized().slot(slotPoint) {
+	gradient := b.Slot(slotGradient)
+	for i, weight := range b.penalized().Slot(slotPoint) {
 		if weight == 0 && s.pseudoGradient(b, i, 0, gradient[i]) == 0 {
 			x[i] = 0
 		}
 	}
 }
 
-// setTrial sets the trial point to the accepted point minus stepLength times slotWork. With L1, a weight that would
-// leave its orthant becomes 0.
+// setTrial sets the trial point of the line search. With L1, a weight that would leave its orthant becomes 0.
 func (s *solver) setTrial(b block) {
-	trial, gradient := b.slot(slotTrial), b.slot(slotGradient)
-	if s.stepLength == 0 { // avoid multiplying by 0, since the direction may be infinite or NaN
-		copy(trial, b.slot(slotPoint))
+	s.line.SetTrial(b)
+	if s.l1 == 0 || !s.line.Stepped() {
 		return
 	}
-	linalg.Axpy(trial, b.slot(slotPoint), b.slot(slotWork), float32(-s.stepLength))
-	if s.l1 == 0 {
-		return
-	}
-	for i, sign := range b.penalized().slot(slotPoint) {
+	trial := b.Slot(slotTrial)
+	gradient := b.Slot(slotGradient)
+	for i, sign := range b.penalized().Slot(slotPoint) {
 		if sign == 0 {
 			sign = -s.pseudoGradient(b, i, 0, gradient[i])
 		}

@@ -10,6 +10,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/rows/batch"
 	"parley/internal/rows/coded"
+	"parley/method/linear/lbfgs"
 )
 
 func near(got, want, tolerance float64) bool { return math.Abs(got-want) <= tolerance*math.Abs(want) }
@@ -113,7 +114,7 @@ func TestEachFoldStartsFromThePrior(t *testing.T) {
 		if s.path.fold <= fold {
 			continue
 		}
-		if fold++; linalg.SumSquares(s.between(0, s.Keys).slot(slotTrial)) != 0 || s.kept() != 0 || !s.task().refresh {
+		if fold++; linalg.SumSquares(s.between(0, s.Keys).Slot(slotTrial)) != 0 || s.recursion.Kept() != 0 || !s.task().refresh {
 			t.Errorf("fold %d starts with the weights, the history or the preconditioner of the one before", fold)
 		}
 	}
@@ -231,7 +232,7 @@ func TestWhenThePreconditionerIsRefreshed(t *testing.T) {
 	}{{2, 1, 0, 1, false}, {2, 2, 0, 1, true}, {9, 4, 0, 1, false}, {9, 5, 0, 1, true}, {90, 8, 0, 1, true}, {9, 1, 1, 1, true}, {9, 9, 0, 0, false}} {
 		p := testPath(0)
 		p.passes, p.Dispersion = c.passes, c.dispersion
-		if s := (&solver{Method: p.Method, path: p, stepLength: 1, age: c.age, backtracks: c.backtracks}); s.task().refresh != c.want {
+		if s := (&solver{Method: p.Method, path: p, age: c.age, line: lbfgs.LineSearch{StepLength: 1, Backtracks: c.backtracks}}); s.task().refresh != c.want {
 			t.Errorf("%+v: the wrong decision", c)
 		}
 	}

@@ -24,7 +24,7 @@ func (s *solver) refresh(sums, gram []float32) {
 	const leastVariance = 0.01
 	scales := buffer.Map(s.curvature, func(curvature float64) float32 { return float32(1 / max(curvature*s.weight, 1e-30)) })
 	s.each(func(b block) {
-		means, variances := b.slot(slotMean), b.slot(slotVariance)
+		means, variances := b.Slot(slotMean), b.Slot(slotVariance)
 		repeat(variances, scales)
 		linalg.Multiply(means, variances, sums[b.lo:b.hi])
 		linalg.Multiply(variances, variances, sums[s.Keys:][b.lo:b.hi])
@@ -33,10 +33,10 @@ func (s *solver) refresh(sums, gram []float32) {
 		}
 	})
 	if s.Dense && s.path.passes > s.HeadAfter {
-		s.eachHeadColumn(func(_ int, b block) { roundToRegular(b.slot(slotVariance)) })
+		s.eachHeadColumn(func(_ int, b block) { roundToRegular(b.Slot(slotVariance)) })
 	}
 	if b, has := s.biases(); has {
-		repeat(b.slot(slotVariance), []float32{1})
+		repeat(b.Slot(slotVariance), []float32{1})
 	}
 	s.gramPart, s.age = slices.Clone(gram), 0
 }
@@ -81,13 +81,13 @@ func (s *solver) setInverse(dst []float32, b block) {
 		dst[i] = float32(strength + float64(s.l2*b.factor(i)*b.factor(i)))
 	}
 	repeat(dst[b.penalized().hi-b.lo:], []float32{float32(s.Damping)})
-	s.addProducts(dst, dst, b.slot(slotVariance), s.curvature, 1)
+	s.addProducts(dst, dst, b.Slot(slotVariance), s.curvature, 1)
 	// The Newton step of a rare column with a large residual would overshoot. Adding |gradient|/maxStep to the diagonal
 	// keeps gradient/diagonal below maxStep.
 	if s.BoundSteps {
 		const maxStep = 3
-		variances := b.penalized().slot(slotVariance)
-		for i, gradient := range b.slot(slotGradient) {
+		variances := b.penalized().Slot(slotVariance)
+		for i, gradient := range b.Slot(slotGradient) {
 			if s.Dense && i < len(variances) && variances[i] == regularVariance {
 				continue
 			}
@@ -103,28 +103,28 @@ func (s *solver) setInverse(dst []float32, b block) {
 // center converts a gradient x to centered coordinates: it subtracts each column's mean times the gradient of the bias,
 // which biases has for each output.
 func (s *solver) center(dst, x []float32, b block, biases []float64) {
-	s.addProducts(dst, x, b.slot(slotMean), biases, -1)
+	s.addProducts(dst, x, b.Slot(slotMean), biases, -1)
 }
 
 // precondition centers the recursion's vector, and divides it by the diagonal.
 func (s *solver) precondition(b block) {
-	work, inverse := b.slot(slotWork), s.scratch.Get(b.hi-b.lo)
+	work, inverse := b.Slot(slotWork), s.scratch.Get(b.hi-b.lo)
 	defer s.scratch.Put(inverse)
 	s.setInverse(inverse, b)
-	s.center(work, work, b, s.recursion.biases[:s.Outputs])
+	s.center(work, work, b, s.workBiases())
 	linalg.Multiply(work, work, inverse)
 }
 
 // lastChange sets inverse to the diagonal preconditioner, and centered to y_0, the last change of the gradient, in
 // centered coordinates.
 func (s *solver) lastChange(inverse, centered []float32, b block) {
-	_, change := s.pair(b, 0)
+	_, change := s.recursion.Pair(b, 0)
 	s.setInverse(inverse, b)
 	s.center(centered, change, b, s.biasChange(0))
 }
 
 // sumNorms computes a block's part of two sums with the diagonal preconditioner P: y·P·y for the last change y of the
-// gradient, which gives recursion.scale, and in the final fit g·P·g, which gives path.decrement.
+// gradient, which gives lbfgs.Recursion.Scale, and in the final fit g·P·g, which gives path.decrement.
 func (s *solver) sumNorms(b block, terms []float64) {
 	n := b.hi - b.lo
 	memory := s.scratch.Get(3 * n)
@@ -155,8 +155,8 @@ func (s *solver) shareHead(entries []float64) {
 	shares, vector, change := entries[:n], entries[n:], entries[n*(1+s.Outputs):]
 	s.eachHeadColumn(func(i int, b block) {
 		s.lastChange(inverse, centered, b)
-		variances := b.slot(slotVariance)
-		for k, x := range b.slot(slotWork) {
+		variances := b.Slot(slotVariance)
+		for k, x := range b.Slot(slotWork) {
 			if root := math.Sqrt(float64(inverse[k])); root > 0 {
 				shares[i] += float64(variances[k]) * s.curvature[k] * float64(inverse[k]) / float64(s.Outputs)
 				vector[k*n+i], change[k*n+i] = float64(x)/root, float64(centered[k])*root
@@ -169,18 +169,14 @@ func (s *solver) shareHead(entries []float64) {
 }
 
 // applyHead replaces the head columns' elements of the recursion's vector by those in a headSolver.solution, and sets
-// recursion.scale.
+// lbfgs.Recursion.Scale.
 func (s *solver) applyHead(solution []float64) {
 	inverse := make([]float32, s.Outputs)
 	s.eachHeadColumn(func(i int, b block) {
 		s.setInverse(inverse, b)
 		for k, x := range inverse {
-			b.slot(slotWork)[k] = float32(solution[1+k*len(s.Head)+i] * math.Sqrt(float64(x)))
+			b.Slot(slotWork)[k] = float32(solution[1+k*len(s.Head)+i] * math.Sqrt(float64(x)))
 		}
 	})
-	_, sy := s.recursion.row(0)
-	s.recursion.scale = 1
-	if scale := sy[0] / solution[0]; scale > 0 && scale < math.MaxFloat32 {
-		s.recursion.scale = scale
-	}
+	s.recursion.SetScale(solution[0], 1)
 }

@@ -5,95 +5,50 @@ import (
 	"parley/internal/storage/record"
 )
 
-// recursion is the scalar state of the two-loop recursion of L-BFGS (Nocedal, Wright, "Numerical Optimization",
-// algorithm 7.4). s_i and y_i are the changes of the point and of the gradient i steps ago, and g is the gradient. The
-// textbook form needs a dot product over all ranges for each pair. Here each loop is expanded in terms of the products
-// s_i·y_j, so that it needs only one exchange.
-type recursion struct {
-	pairs    int       // the pairs s, y added since the history was last dropped; the last History are kept
-	products []float64 // row i has s_i·g, and then s_i·y_j for j ≤ i
-	biases   []float64 // the bias elements of the recursion's vector, and then of each y_i
-	alpha    []float64
-	scale    float64 // the usual L-BFGS scaling of the preconditioner P: s·y / y·P·y for the last step
+// This file has the solver's steps in the rounds that compute a search direction. They run the two loops of
+// lbfgs.Recursion, with the preconditioner between them. That works in centered coordinates (see preconditioner.go),
+// in which a gradient has the column means times its bias elements subtracted. Only the last range owns the biases, so
+// it broadcasts those elements, and every range tracks them in solver.biasElements.
+
+// recursionFields lists the state of these rounds, in the order in which checkpoints store it.
+func (s *solver) recursionFields() record.Fields {
+	r := &s.recursion
+	return record.Fields{&r.Pairs, r.Products, s.biasElements, r.Alpha, &r.Scale}
 }
 
-func newRecursion(m *Method) recursion {
-	n := m.History
-	return recursion{products: make([]float64, n*(n+1)), biases: make([]float64, (n+1)*m.Outputs), alpha: make([]float64, n)}
-}
+// workBiases returns the bias elements of the recursion's vector, one for each output.
+func (s *solver) workBiases() []float64 { return s.biasElements[:s.Outputs] }
 
-func (r *recursion) fields() record.Fields {
-	return record.Fields{&r.pairs, r.products, r.biases, r.alpha, &r.scale}
-}
+// biasChange returns the bias elements of y_i, the change of the gradient i steps ago.
+func (s *solver) biasChange(i int) []float64 { return s.biasElements[(i+1)*s.Outputs:][:s.Outputs] }
 
-// row returns s_i·g and the s_i·y_j.
-func (r *recursion) row(i int) (sg float64, sy []float64) {
-	row := r.products[i*(len(r.alpha)+1):]
-	return row[0], row[1:]
-}
+// sumFirstLoop computes a block's part of the dot products that the first loop needs.
+func (s *solver) sumFirstLoop(b block, terms []float64) { s.recursion.SumProducts(b, terms) }
 
-// overCurvature returns x / (s_i·y_i). If rounding has made that curvature nonpositive it returns 0, which ignores the
-// pair.
-func (r *recursion) overCurvature(x float64, i int) float64 {
-	if _, sy := r.row(i); sy[i] > 0 {
-		return x / sy[i]
-	}
-	return 0
-}
-
-// kept returns the number of pairs s, y in the L-BFGS history.
-func (s *solver) kept() int { return min(s.recursion.pairs, s.History) }
-
-// pair returns a block's part of s_i and y_i: the changes of the point and of the gradient i steps ago.
-func (s *solver) pair(b block, i int) (step, change []float32) {
-	slot := slotHistory + 2*((s.recursion.pairs-i)%s.History)
-	return b.slot(slot), b.slot(slot + 1)
-}
-
-// biasChange returns the bias elements of y_i.
-func (s *solver) biasChange(i int) []float64 { return s.recursion.biases[(i+1)*s.Outputs:][:s.Outputs] }
-
-func (s *solver) sumFirstLoop(b block, terms []float64) {
-	for i := range s.kept() {
-		step, _ := s.pair(b, i)
-		row := terms[i*(s.History+1):]
-		row[0] = linalg.DotSingles(step, b.slot(slotWork))
-		for j := range i + 1 {
-			_, change := s.pair(b, j)
-			row[1+j] = linalg.DotSingles(step, change)
-		}
-	}
-}
-
-// shareBiases writes the bias elements of the recursion's vector and of each y_i to entries, if this range owns the
-// biases. Every range needs them for centering.
+// shareBiases writes the values of solver.biasElements to entries, if this range owns the biases.
 func (s *solver) shareBiases(entries []float64) {
 	b, has := s.biases()
 	if !has {
 		return
 	}
-	entries = linalg.AppendDoubles(entries[:0], b.slot(slotWork))
-	for i := range s.kept() {
-		_, change := s.pair(b, i)
+	entries = linalg.AppendDoubles(entries[:0], b.Slot(slotWork))
+	for i := range s.recursion.Kept() {
+		_, change := s.recursion.Pair(b, i)
 		entries = linalg.AppendDoubles(entries, change)
 	}
 }
 
+// firstLoop runs the first loop, and applies the diagonal part of the preconditioner. totals has the sums of
+// sumFirstLoop, and then the entries of shareBiases.
 func (s *solver) firstLoop(totals []float64) {
 	r := &s.recursion
-	copy(r.products, totals)
-	copy(r.biases, totals[len(r.products):])
-	for i := range s.kept() {
-		sg, sy := r.row(i)
-		r.alpha[i] = r.overCurvature(sg-linalg.Dot(r.alpha[:i], sy[:i]), i)
-		linalg.AddScaled(r.biases[:s.Outputs], s.biasChange(i), -r.alpha[i])
+	r.FirstLoop(totals)
+	copy(s.biasElements, totals[len(r.Products):])
+	for i := range r.Kept() {
+		linalg.AddScaled(s.workBiases(), s.biasChange(i), -r.Alpha[i])
 	}
 	s.each(func(b block) {
-		work := b.slot(slotWork)
-		for i := range s.kept() {
-			_, change := s.pair(b, i)
-			linalg.Axpy(work, work, change, float32(-r.alpha[i]))
-		}
+		r.SubtractChanges(b)
 		s.precondition(b)
 	})
 }
@@ -101,11 +56,12 @@ func (s *solver) firstLoop(totals []float64) {
 // sumSecondLoop computes a block's part of the dot products that the second loop needs: those of the preconditioned
 // vector with each y_i, and then, for each output, with the column means.
 func (s *solver) sumSecondLoop(b block, terms []float64) {
-	work, means := b.slot(slotWork), b.slot(slotMean)
-	for i := range s.kept() {
-		_, change := s.pair(b, i)
+	work := b.Slot(slotWork)
+	for i := range s.recursion.Kept() {
+		_, change := s.recursion.Pair(b, i)
 		terms[i] = linalg.DotSingles(work, change)
 	}
+	means := b.Slot(slotMean)
 	shifts := terms[s.History:]
 	if s.Outputs == 1 {
 		shifts[0] = linalg.DotSingles(work, means)
@@ -119,28 +75,23 @@ func (s *solver) sumSecondLoop(b block, terms []float64) {
 	}
 }
 
-// secondLoop completes the direction, and sets the next trial point.
+// secondLoop completes the direction from the totals of sumSecondLoop, and sets the next trial point.
 func (s *solver) secondLoop(totals []float64) {
-	r, shifts := &s.recursion, totals[s.History:]
-	if b, has := s.biases(); has { // undo the centering: each bias moves by minus the weights' product with the means
-		linalg.SubFrom(b.slot(slotWork), linalg.Singles(shifts))
+	r := &s.recursion
+	// Undo the centering: each bias moves by minus the weights' product with the means. That also changes the vector's
+	// products with the y_i, which were summed before.
+	shifts := totals[s.History:]
+	if b, has := s.biases(); has {
+		linalg.SubFrom(b.Slot(slotWork), linalg.Singles(shifts))
 	}
-	weights := make([]float64, s.kept())
-	for i := len(weights) - 1; i >= 0; i-- {
-		product := float64(r.scale * (totals[i] - linalg.Dot(shifts, s.biasChange(i))))
-		for j := i + 1; j < len(weights); j++ {
-			_, sy := r.row(j)
-			product += float64(weights[j] * sy[i])
-		}
-		weights[i] = r.alpha[i] - r.overCurvature(product, i)
+	products := make([]float64, r.Kept())
+	for i := range products {
+		products[i] = totals[i] - linalg.Dot(shifts, s.biasChange(i))
 	}
-	s.stepLength = s.reach * r.scale // slotWork holds the direction divided by r.scale, so the step makes up for it
+	multiples := r.SecondLoop(products)
+	s.line.Begin(r)
 	s.each(func(b block) {
-		work := b.slot(slotWork)
-		for i, weight := range weights {
-			step, _ := s.pair(b, i)
-			linalg.Axpy(work, work, step, float32(weight/r.scale))
-		}
+		r.AddSteps(b, multiples)
 		s.setTrial(b)
 	})
 }

@@ -6,7 +6,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/storage/record"
-	"parley/method/linear/newton"
+	"parley/method/linear/lbfgs"
 	"parley/ps"
 	"parley/ps/optim"
 	"parley/trainer"
@@ -18,27 +18,33 @@ type solver struct {
 	*Method
 	vectors
 	path      *path
-	recursion recursion
+	recursion lbfgs.Recursion
+	line      lbfgs.LineSearch
 	head      *headSolver // nil except on the last range, which also owns the biases
 	gramPart  []float32   // this range's part of the head's Gram matrix, in the round after a pass has measured that
+	// biasElements has the bias elements of the recursion's vector, and then of each y_i in the history.
+	biasElements []float64
 
-	weight     float64   // the total weight of the training rows
-	curvature  []float64 // the mean second derivative of each output at the accepted point
-	age        int       // accepted points since the preconditioner was refreshed
-	stepLength float64   // how far the trial point is along the direction; 0 if it is the accepted point
-	backtracks int
-	// reach is the fraction of the full step that a line search tries first. Backtracking shrinks it, and each accepted
-	// step lets it grow fourfold, up to 1, so that a badly failed step is not repeated at once.
-	reach    float64
-	recurses bool // whether the remaining rounds of this epoch compute a new direction
+	weight    float64   // the total weight of the training rows
+	curvature []float64 // the mean second derivative of each output at the accepted point
+	age       int       // accepted points since the preconditioner was refreshed
+	recurses  bool      // whether the remaining rounds of this epoch compute a new direction
 
-	shown   optim.Progress // the reported progress, which ps expects to change only in an epoch's last round
-	scratch trainer.BufferPool[float32]
+	shown   optim.Progress              // the reported progress, which ps expects to change only in an epoch's last round
+	scratch trainer.BufferPool[float32] // temporary vectors of a block's size
 }
 
+// newSolver returns the solver of the range that owns a span of keys, before the first pass.
 func newSolver(m *Method, span param.Span) *solver {
-	s := &solver{Method: m, vectors: vectors{span: span, blockKeys: param.Key(m.BlockKeys())}, path: newPath(m),
-		recursion: newRecursion(m), reach: 1, curvature: make([]float64, m.Outputs)}
+	s := &solver{
+		Method:       m,
+		vectors:      vectors{span: span, blockKeys: param.Key(m.BlockKeys())},
+		path:         newPath(m),
+		recursion:    lbfgs.NewRecursion(m.History, slotHistory),
+		line:         lbfgs.NewLineSearch(),
+		biasElements: make([]float64, (m.History+1)*m.Outputs),
+		curvature:    make([]float64, m.Outputs),
+	}
 	if _, last := s.biases(); last {
 		s.head = newHeadSolver(len(m.Head), m.Outputs)
 	}
@@ -51,8 +57,8 @@ func (s *solver) biases() (b block, has bool) {
 }
 
 func (s *solver) Memory() record.Fields {
-	fields := record.Fields{s.path.fields(), s.recursion.fields(), &s.weight, s.curvature, &s.age, &s.stepLength, &s.backtracks,
-		&s.reach, &s.recurses}
+	fields := record.Fields{s.path.fields(), s.recursionFields(), &s.weight, s.curvature, &s.age,
+		&s.line.StepLength, &s.line.Backtracks, &s.line.Reach, &s.recurses}
 	if s.head != nil {
 		fields = append(fields, s.head.fields())
 	}
@@ -79,14 +85,14 @@ func (s *solver) Progress(int64) optim.Progress { return s.shown }
 // accepted points, since the curvature changes less as the fit converges.
 func (s *solver) task() task {
 	t := s.path.task
-	volatile := s.backtracks > 0 || s.Outputs > 1 && s.BoundSteps // a few rows can carry all of a class's curvature
+	volatile := s.line.Backtracks > 0 || s.Outputs > 1 && s.BoundSteps // a few rows can carry all of a class's curvature
 	stale := volatile && s.age > 0 || s.age >= min(8, 2+s.path.passes/3)
 	if s.Dense { // measuring costs several passes, and the curvature of a dense column changes slowly
-		stale = s.backtracks > 0 && s.age > 1 || s.age >= min(8, 3+s.path.passes/2)
+		stale = s.line.Backtracks > 0 && s.age > 1 || s.age >= min(8, 3+s.path.passes/2)
 	}
-	t.refresh = s.stepLength == 0 || stale && s.Dispersion != 0 // the squared loss has a constant curvature
+	t.refresh = !s.line.Stepped() || stale && s.Dispersion != 0 // the squared loss has a constant curvature
 	t.postponed = s.path.passes < s.HeadAfter
-	if s.HeadAfter > 0 && !t.postponed && s.path.passes-s.backtracks <= s.HeadAfter { // no pass was accepted since then
+	if s.HeadAfter > 0 && !t.postponed && s.path.passes-s.line.Backtracks <= s.HeadAfter { // no pass was accepted since then
 		t.refresh = true
 	}
 	return t
@@ -101,7 +107,7 @@ func (s *solver) relayed(round param.Round) (terms, entries int) {
 	case !s.recurses:
 		return 0, 0
 	case phase == roundFirstLoop:
-		return len(s.recursion.products), len(s.recursion.biases)
+		return len(s.recursion.Products), len(s.biasElements)
 	case phase == roundSolveHead:
 		return 2, len(s.Head) * (2*s.Outputs + 1)
 	case phase == roundApplyHead:
@@ -183,16 +189,15 @@ const (
 )
 
 func (s *solver) sumTrial(b block, terms []float64) {
-	gradient := b.slot(slotGradient)
-	terms[termSlope] = linalg.DotSingles(gradient, b.slot(slotTrial)) - linalg.DotSingles(gradient, b.slot(slotPoint))
+	terms[termSlope] = lbfgs.Slope(b)
 	b = b.penalized()
 	if !s.Prior && s.l1 == 0 && len(b.Factors) == 0 {
-		terms[termDistance] = linalg.SumSquares(b.slot(slotTrial))
+		terms[termDistance] = linalg.SumSquares(b.Slot(slotTrial))
 		terms[termPenalty] = float64(s.l2 / 2 * terms[termDistance])
 		return
 	}
-	point, prior := b.slot(slotPoint), b.slot(slotPrior)
-	for i, x := range b.slot(slotTrial) {
+	point, prior := b.Slot(slotPoint), b.Slot(slotPrior)
+	for i, x := range b.Slot(slotTrial) {
 		f, distance, size := b.factor(i), float64(x-prior[i]), math.Abs(float64(x))
 		terms[termDistance] += float64(distance * distance)
 		if s.KeepsPenalty {
@@ -203,18 +208,13 @@ func (s *solver) sumTrial(b block, terms []float64) {
 	}
 }
 
-const (
-	armijo        = 1e-4 // the Armijo condition: the fraction of the predicted decrease that a step must achieve
-	maxBacktracks = 20
-)
-
 // evaluate takes the sums of a pass, and accepts the trial point or shortens the step.
 func (s *solver) evaluate(sums, scalars []float32) {
 	s.shown = s.path.progress() // a range that was just restored has none
 	pass := newPassSums(s.Outputs)
 	gram, _ := pass.fields().Cut(scalars) // cannot fail, since Sums has fixed the length
 	if s.path.passes == 0 && s.Prior {
-		s.each(func(b block) { copy(b.slot(slotPrior), b.slot(slotTrial)) })
+		s.each(func(b block) { copy(b.Slot(slotPrior), b.Slot(slotTrial)) })
 		own := pass.trial[termPenalty]
 		clear(pass.trial[:])
 		if s.KeepsPenalty { // it does not depend on the prior
@@ -234,8 +234,11 @@ func (s *solver) evaluate(sums, scalars []float32) {
 	s.weight, s.recurses = pass.weight, false
 	s.shown.Fold, s.shown.Weight = s.path.fold, s.weight
 	change, slope := s.path.objectiveOf(pass)-s.path.objective, pass.trial[termSlope]
-	if s.stepLength > 0 && !(change < min(0, armijo*slope)) {
-		s.backtrack(change, slope)
+	if s.line.Rejects(change, slope) {
+		if s.line.Backtrack(&s.recursion, change, slope, s.path.roundingError()) {
+			s.path.stalls++
+		}
+		s.each(s.setTrial)
 		return
 	}
 	for k, sum := range pass.biasCurvature {
@@ -263,7 +266,7 @@ func (s *solver) beginAtEarlier(sums []float32, pass *passSums) {
 	}
 	s.each(func(b block) {
 		b = b.penalized()
-		weights := b.slot(slotTrial)
+		weights := b.Slot(slotTrial)
 		for i, squares := range sums[2*s.Keys:][b.lo:b.hi] {
 			if squares == 0 {
 				weights[i] = 0
@@ -272,61 +275,42 @@ func (s *solver) beginAtEarlier(sums []float32, pass *passSums) {
 	})
 }
 
-// backtrack shortens a rejected step. After maxBacktracks tries, or once the changes are as small as rounding errors,
-// the line search fails and the L-BFGS history is dropped.
-func (s *solver) backtrack(change, slope float64) {
-	factor := newton.Shortening(change, slope)
-	s.stepLength *= factor
-	s.reach *= factor
-	s.backtracks++
-	if s.backtracks >= maxBacktracks || max(math.Abs(slope), change) <= s.path.roundingError() {
-		s.stepLength, s.recursion.pairs = 0, 0
-		s.path.stalls++
-	}
-	s.each(s.setTrial)
-}
-
 // accept makes the trial point the accepted one, and lets the path decide what follows.
 func (s *solver) accept(sums []float32, pass *passSums) {
-	stepped, before := s.stepLength > 0, s.path.strength()
+	stepped := s.line.Stepped()
+	before := s.path.strength()
 	if stepped {
-		s.recursion.pairs++
+		s.recursion.Pairs++
 	}
 	next := s.path.advance(pass, stepped)
 	s.each(func(b block) {
-		gradient := b.slot(slotWork)
+		gradient := b.Slot(slotWork)
 		clear(gradient)
 		linalg.Axpy(gradient, gradient, sums[b.lo:b.hi], float32(1/s.weight))
 		s.addPenalty(b.penalized(), slotWork, s.l2, before)
-		if stepped {
-			step, change := s.pair(b, 0)
-			linalg.Axpy(step, b.slot(slotTrial), b.slot(slotPoint), -1)
-			linalg.Axpy(change, gradient, b.slot(slotGradient), -1)
-		}
-		copy(b.slot(slotGradient), gradient)
-		copy(b.slot(slotPoint), b.slot(slotTrial))
+		s.recursion.Accept(b, stepped)
 		if next == startOver { // the accepted point stays the model until the next pass, in case the job ends here
-			copy(b.slot(slotTrial), b.slot(slotPrior))
+			copy(b.Slot(slotTrial), b.Slot(slotPrior))
 		}
 		s.changeStrength(b.penalized(), s.path.strength()-before)
-		s.setPseudoGradient(b.slot(slotWork), b) // the two-loop recursion starts from this vector
+		s.setPseudoGradient(b.Slot(slotWork), b) // the two-loop recursion starts from this vector
 	})
 	if next == startOver {
-		s.recursion.pairs = 0
+		s.recursion.Pairs = 0
 	}
-	s.reach = min(1, max(0.1, 4*s.reach))
-	s.recurses, s.stepLength, s.backtracks = next == takeStep, 0, 0
+	s.line.End()
+	s.recurses = next == takeStep
 }
 
 // addPenalty adds the gradients of the two L2 penalties at the trial point to a slot. l2 is the job's own, which has a
 // factor per column, and strength is the path's, which is uniform.
 func (s *solver) addPenalty(b block, slot int, l2, strength float64) {
-	dst, prior := b.slot(slot), b.slot(slotPrior)
+	dst, prior := b.Slot(slot), b.Slot(slotPrior)
 	if !s.Prior && len(b.Factors) == 0 {
-		linalg.Axpy(dst, dst, b.slot(slotTrial), float32(l2+strength))
+		linalg.Axpy(dst, dst, b.Slot(slotTrial), float32(l2+strength))
 		return
 	}
-	for i, x := range b.slot(slotTrial) {
+	for i, x := range b.Slot(slotTrial) {
 		f := b.factor(i)
 		dst[i] += float32((float64(l2*f*f) + strength) * float64(x-prior[i]))
 		if s.KeepsPenalty { // the job's own penalty pulls towards 0
@@ -342,8 +326,8 @@ func (s *solver) changeStrength(b block, by float64) {
 		return
 	}
 	s.addPenalty(b, slotGradient, 0, by)
-	for age := range s.kept() {
-		step, change := s.pair(b, age)
+	for age := range s.recursion.Kept() {
+		step, change := s.recursion.Pair(b, age)
 		linalg.Axpy(change, change, step, float32(by))
 	}
 }

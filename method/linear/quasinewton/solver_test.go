@@ -127,7 +127,7 @@ func (f *fit) run() (weights []float32, passes int) {
 		}
 		for _, s := range f.solvers {
 			if f.stall && s.path.passes > 1 {
-				s.reach = 1e-12
+				s.line.Reach = 1e-12
 			}
 		}
 		if f.restore {
@@ -142,7 +142,7 @@ func (f *fit) run() (weights []float32, passes int) {
 
 func (f *fit) gather(slot int) (weights []float32) {
 	for _, s := range f.solvers {
-		weights = append(weights, s.between(0, s.Keys).slot(slot)...)
+		weights = append(weights, s.between(0, s.Keys).Slot(slot)...)
 	}
 	f.Plan.Scaling.AddOffsets(weights)
 	return weights

@@ -1,0 +1,80 @@
+package lbfgs
+
+import (
+	"math"
+
+	"parley/internal/linalg"
+	"parley/method/linear/newton"
+)
+
+const (
+	// armijo is the fraction of the predicted decrease that a step must achieve. This is the textbook's value, which
+	// accepts almost every decrease, since a rejected step costs a pass over the rows.
+	armijo = 1e-4
+	// maxBacktracks is how often a step is shortened before the search fails. Each time at least halves it, so it is
+	// then below a millionth of its first length.
+	maxBacktracks = 20
+	// After an accepted step, LineSearch.Reach grows by the factor reachGrowth, and at least to leastReach. It thus
+	// takes at most three steps to return to 1.
+	reachGrowth = 4
+	leastReach  = 0.1
+)
+
+// LineSearch is the state of a backtracking line search. The fields are exported so that a solver can store them in its
+// checkpoints.
+type LineSearch struct {
+	// StepLength places the trial point at the accepted point minus this multiple of SlotWork. It is 0 if the next pass
+	// evaluates the accepted point itself, as the first one does.
+	StepLength float64
+	// Backtracks counts the rejected steps since the last accepted point.
+	Backtracks int
+	// Reach is the fraction of the full step that is tried first. Backtracking shrinks it, and accepted steps let it
+	// grow again, so that a badly failed step is not repeated at once.
+	Reach float64
+}
+
+// NewLineSearch returns the state before the first pass.
+func NewLineSearch() LineSearch { return LineSearch{Reach: 1} }
+
+// Begin starts a search along the direction that a recursion has just computed.
+func (l *LineSearch) Begin(r *Recursion) { l.StepLength = l.Reach * r.Scale }
+
+// Stepped reports whether the trial point is a step away from the accepted point.
+func (l *LineSearch) Stepped() bool { return l.StepLength > 0 }
+
+// SetTrial sets a block's trial point.
+func (l *LineSearch) SetTrial(b Block) {
+	if !l.Stepped() { // avoid multiplying by 0, since the direction may be infinite or NaN
+		copy(b.Slot(SlotTrial), b.Slot(SlotPoint))
+		return
+	}
+	linalg.Axpy(b.Slot(SlotTrial), b.Slot(SlotPoint), b.Slot(SlotWork), float32(-l.StepLength))
+}
+
+// Rejects reports whether a step fails the Armijo condition. change is what it has changed the objective by, and may
+// be NaN. slope is the total of Slope.
+func (l *LineSearch) Rejects(change, slope float64) bool {
+	return l.Stepped() && !(change < min(0, armijo*slope))
+}
+
+// Backtrack shortens a rejected step. The search fails after maxBacktracks tries, or once the predicted and the
+// observed change are both negligible. It then drops the recursion's history, and returns to the accepted point.
+func (l *LineSearch) Backtrack(r *Recursion, change, slope, negligible float64) (failed bool) {
+	factor := newton.Shortening(change, slope)
+	l.StepLength *= factor
+	l.Reach *= factor
+	l.Backtracks++
+	failed = l.Backtracks >= maxBacktracks || max(math.Abs(slope), change) <= negligible
+	if failed {
+		l.StepLength = 0
+		r.Pairs = 0
+	}
+	return failed
+}
+
+// End ends the search at an accepted point.
+func (l *LineSearch) End() {
+	l.Reach = min(1, max(leastReach, reachGrowth*l.Reach))
+	l.StepLength = 0
+	l.Backtracks = 0
+}
