@@ -150,6 +150,11 @@ func (p *path) converge(pass *passSums) action {
 
 // stoppingRule returns a measure of what the fit can still gain, and the threshold at which it has converged.
 func (p *path) stoppingRule() (measure, threshold float64) {
+	if p.Tolerance == 0 && p.convergesFast() {
+		// A second small step would only confirm the first. The gradient has to agree, or the step may have been
+		// small because the line search had shortened it.
+		return min(p.recentDecrease(), max(p.decreases[0], p.decrement)), p.negligible()
+	}
 	if p.Tolerance == 0 {
 		return p.recentDecrease(), p.negligible()
 	}
@@ -168,6 +173,19 @@ func (p *path) stoppingRule() (measure, threshold float64) {
 		measure = 0
 	}
 	return measure, max(float64(p.Tolerance*p.Tolerance)*gain, p.roundingError())
+}
+
+// savesPasses reports whether the job gives up the last digits of its optimum for fewer passes. Only a search with a
+// single fold does, which means large data. Otherwise passes are cheap, or the job has fixed its penalty and expects
+// that exact optimum.
+func (p *path) savesPasses() bool { return !p.Thorough && (p.folds == 1 || p.OneFold) }
+
+// convergesFast reports whether a job that saves passes may take its last step as proof that little is left. That step
+// must have gained less than fastRatio of the one before. If the gains go on shrinking so, all further steps together
+// gain at most a ninth of the last one.
+func (p *path) convergesFast() bool {
+	const fastRatio = 0.1
+	return p.savesPasses() && p.steps >= 2 && p.decreases[0] <= fastRatio*p.decreases[1]
 }
 
 // stationary reports whether the gradient is small enough that small steps mean convergence rather than a stall. The
@@ -218,9 +236,7 @@ func (p *path) negligible() float64 {
 	// For normal errors, one row's loss has the standard deviation dispersion/√2, so the mean loss has the standard
 	// error dispersion/√(2·Rows), which equals noise·√(Rows/2).
 	scale, standardError := p.scale(p.objective), p.noise(p.objective)*math.Sqrt(p.Rows/2)
-	// Only a search with a single fold, which means large data, stops early at the sampling noise. Otherwise passes are
-	// cheap, or the job has fixed its penalty and expects that exact optimum.
-	if p.Thorough || p.folds != 1 && !p.OneFold {
+	if !p.savesPasses() { // the fit then does not stop at the sampling noise
 		standardError = 0
 	}
 	return max(leastShare*scale, min(mostShare*scale, errorShare*standardError), p.roundingError())

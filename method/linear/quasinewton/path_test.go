@@ -50,14 +50,16 @@ func TestStoppingRule(t *testing.T) {
 		share, bias, decrement float64
 		want                   int
 	}{
-		"two steps gain little":     {share: 0.95, want: 6},
-		"a third of the steps":      {share: 0.5, want: 20},
-		"slow convergence":          {share: 0.15, want: 85},
-		"within the standard error": {folds: 1, share: 0.5, want: 16},
-		"a small bias":              {share: 0.95, bias: 2e-4, want: 6},
-		"a large bias":              {share: 0.95, bias: -4e-4},
-		"a small gradient":          {share: 0.95, decrement: 0.009, want: 6},
-		"a large gradient":          {share: 0.95, decrement: 0.011},
+		"two steps gain little":       {share: 0.95, want: 6},
+		"a third of the steps":        {share: 0.5, want: 20},
+		"slow convergence":            {share: 0.15, want: 85},
+		"within the standard error":   {folds: 1, share: 0.5, want: 16},
+		"one fast step gains little":  {folds: 1, share: 0.95, want: 4},
+		"but its gradient was larger": {folds: 1, share: 0.95, decrement: 2e-4, want: 5},
+		"a small bias":                {share: 0.95, bias: 2e-4, want: 6},
+		"a large bias":                {share: 0.95, bias: -4e-4},
+		"a small gradient":            {share: 0.95, decrement: 0.009, want: 6},
+		"a large gradient":            {share: 0.95, decrement: 0.011},
 	} {
 		p := testPath(c.folds)
 		p.fold, p.Means, p.decrement = 0, []float64{0.5}, c.decrement
@@ -210,6 +212,8 @@ func TestWhenALevelEnds(t *testing.T) {
 		"the objective still changes": {2, [2]float64{0.003, 0.001}, 0.59, -0.001, false},
 		"has had enough steps":        {12, [2]float64{0.003, 0.001}, 0.59, -0.003, true},
 		"lags behind the path":        {12, [2]float64{0.002, 0.005}, 0.59, -0.002, false},
+		"has caught up in one step":   {2, [2]float64{0.001, 0.02}, 0.59, -0.002, true},
+		"is still catching up":        {2, [2]float64{0.002, 0.015}, 0.59, -0.002, false},
 		"overfits":                    {2, [2]float64{0.01, 0.02}, 0.61, 0.008, true},
 		"recovers":                    {2, [2]float64{0.01, 0.02}, 0.61, -0.008, false},
 	} {

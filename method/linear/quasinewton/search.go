@@ -75,7 +75,11 @@ func (p *path) settled(pass *passSums, change float64) bool {
 	gain := p.validationBefore - p.validation
 	bound := max(settledShare*math.Abs(gain), roughShare*p.scale(p.validation))
 	overfits := gain < 0 && change > 0 && p.decreases[0] < p.decreases[1]
-	if recent := p.decreases[0] + p.decreases[1]; !overfits && p.Deviance == 0 && recent > max(p.penalty(pass)/2, lagShare*p.objective) {
+	recent := p.decreases[0] + p.decreases[1]
+	if p.convergesFast() { // the earlier step has caught up with the level
+		recent = p.decreases[0]
+	}
+	if !overfits && p.Deviance == 0 && recent > max(p.penalty(pass)/2, lagShare*p.objective) {
 		return p.steps >= 4*maxLevelSteps // a lagging fit's loss says nothing about the level, so wait longer
 	}
 	return p.steps >= maxLevelSteps || p.steps >= 2 && (overfits || max(p.decreases[0], math.Abs(change)) <= bound)
