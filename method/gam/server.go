@@ -162,7 +162,8 @@ func (s *optimizer) evaluate(sums, scalars []float32) {
 		s.setHessians(sums[s.Keys:], links)
 	}
 	s.accept(objective, sums[:s.Keys])
-	s.done = s.steps >= minWindow && s.recentGain() < s.threshold()
+	// The first step has no history and is shortened, so a small gain of it shows nothing.
+	s.done = s.steps > minWindow && s.recentGain() < s.threshold()
 }
 
 // backtrack shortens a rejected step. A failed line search drops the history, which may have misled it. If there was
