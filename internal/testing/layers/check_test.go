@@ -7,7 +7,7 @@ import (
 )
 
 // maxMethods bounds the methods that a type declares.
-const maxMethods = 100
+const maxMethods = 70
 
 // check returns what is wrong with the packages, a message each, in order. A
 // message says where the fault is, what is wrong and what to do.

@@ -93,8 +93,8 @@ func TestCheckFinds(t *testing.T) {
 		"not the package":  {source("ps", `var time struct{ Now int }; var _ = time.Now`), ""},
 		"clock in driver":  {source("ps/psserver", `import "time"; var _ = time.Now`), ""},
 		"exit":             {source("node", `import "os"; func f() { os.Exit(1) }`), "os.Exit"},
-		"100 methods":      {source("ps", strings.Repeat("func (*T) f() {};", 100)), ""},
-		"101 methods":      {source("ps", strings.Repeat("func (*T[X]) f() {};", 100)+"func (T[X]) g() {}"), "ps.T has 101 methods"},
+		"70 methods":       {source("ps", strings.Repeat("func (*T) f() {};", 70)), ""},
+		"71 methods":       {source("ps", strings.Repeat("func (*T[X]) f() {};", 70)+"func (T[X]) g() {}"), "ps.T has 71 methods"},
 		"exit in cmd":      {source("cmd/parley", `import "os"; func f() { os.Exit(1) }`), ""},
 	} {
 		faults := check([]*pkg{test.pkg})
