@@ -17,5 +17,6 @@
 //   - predict.go evaluates and predicts.
 //   - hooks.go chooses a default L2 strength, and explains predictions.
 //
-// The full-batch solvers are below this package: newton, and quasinewton for large models.
+// The full-batch solvers are below this package: newton, and quasinewton for large models. Package lbfgs,
+// also below it, has the two-loop recursion and the line search that quasinewton shares with method/gam.
 package linear

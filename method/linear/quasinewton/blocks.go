@@ -10,6 +10,9 @@ import (
 	"parley/ps/optim"
 )
 
+// This file has the vectors that the solver (solver.go) keeps for the keys of its range. It divides them into blocks,
+// which are the unit both of parallel work and of reproducible sums.
+
 // The solver stores several floats for each key (parameter), called slots. One slot of all keys forms a vector. The
 // first four are those of package lbfgs.
 const (
@@ -20,18 +23,19 @@ const (
 )
 
 const (
-	slotPrior    = lbfgs.FirstOwnSlot + iota // the value towards which the L2 penalty pulls: 0, or the weight of a warm start
-	slotMean                                 // the mean of the key's column, with rows weighted by the second derivative for its output
-	slotVariance                             // the variance of the key's column, with the same weights
-	slotHistory                              // the first slot of the L-BFGS history, which has a pair s, y for each remembered step
+	// slotPrior is the value towards which the L2 penalty pulls: 0, or the weight of a warm start.
+	slotPrior    = lbfgs.FirstOwnSlot + iota
+	slotMean     // the mean of the key's column, with rows weighted by the second derivative for its output
+	slotVariance // the variance of the key's column, with the same weights
+	slotHistory  // the first slot of the L-BFGS history, which has a pair s, y for each remembered step
 )
 
-// block has the stored keys of PathSettings.BlockColumns adjacent columns, at the positions lo to hi of a range's
-// vectors. Sums over all keys add the blocks in a fixed binary tree, in which leaf is this block's index, so that their
-// rounding does not depend on how the keys are divided among ranges.
+// block has the stored keys of PathSettings.BlockColumns adjacent columns. Sums over all keys add the blocks in a fixed
+// binary tree, so that their rounding does not depend on how the keys are divided among ranges.
 type block struct {
-	*optim.Vectors
-	leaf, lo, hi int
+	*optim.Vectors     // the vectors of the whole range
+	leaf           int // the block's index among those of the whole model, and so in the tree; not set by between
+	lo, hi         int // the block has the positions from lo up to, but not including, hi of each vector
 }
 
 // Slot implements lbfgs.Block.
@@ -51,17 +55,19 @@ func (b block) factor(i int) float64 {
 	return float64(b.Factors[b.lo+i])
 }
 
-// vectors is the per-key state of a range.
+// vectors is the per-key state of a range. A range may store only the keys that occur in the data, in ascending order,
+// so a key's position in a vector is found by a search.
 type vectors struct {
-	optim.Vectors
-	span      param.Span
-	blockKeys param.Key
-	blocks    []block
+	optim.Vectors            // the slots, which package ps owns
+	span          param.Span // the keys that the range owns, stored or not
+	blockKeys     param.Key  // the number of keys that a block covers
+	blocks        []block    // the blocks that have stored keys, in ascending order
 }
 
-// Begin implements ps.SparseSolver.
+// Begin implements ps.SparseSolver. It divides the stored keys into blocks.
 func (v *vectors) Begin(state optim.Vectors) {
-	v.Vectors, v.blocks = state, nil
+	v.Vectors = state
+	v.blocks = nil
 	for lo, hi := 0, 0; lo < v.Keys; lo = hi {
 		leaf := v.keyAt(lo) / v.blockKeys
 		hi, _ = v.find((leaf + 1) * v.blockKeys)
@@ -88,12 +94,14 @@ func (v *vectors) each(visit func(b block)) {
 	parallel.Do(len(v.blocks), v.Keys, func(i int) { visit(v.blocks[i]) })
 }
 
-// sum computes this range's share of several sums over all keys, encoded by linalg.TreeSum.Append. compute adds one
+// sum computes this range's part of several sums over all keys, encoded by linalg.TreeSum.Append. compute adds one
 // block's part of each sum to terms, which start at 0. It is called concurrently.
 func (v *vectors) sum(terms int, compute func(b block, terms []float64)) []float64 {
 	leaves := make([]float64, len(v.blocks)*terms)
 	parallel.Do(len(v.blocks), v.Keys, func(i int) { compute(v.blocks[i], leaves[i*terms:][:terms]) })
-	tree, next := linalg.NewTreeSum(terms), int(v.span.Lo/v.blockKeys)
+	// The tree must cover all blocks of the span, so those without stored keys are skipped explicitly.
+	tree := linalg.NewTreeSum(terms)
+	next := int(v.span.Lo / v.blockKeys)
 	for i, b := range v.blocks {
 		tree.Skip(next, b.leaf)
 		tree.Add(b.leaf, leaves[i*terms:][:terms])

@@ -7,14 +7,19 @@ import (
 	"parley/internal/rows/coded"
 )
 
-// maxCodedOutputs is the most outputs with which passes use the kernels of coded fields, which take one output at a time.
-// Those of sparse rows and of matrices take several with each vector instruction.
+// This file has the part of a worker's pass (pass.go) that is specific to coded blocks. A coded.Block stores some
+// features as fields, which hold one feature for all rows, and the rest as sparse rows. With few outputs, a fieldPass
+// multiplies the fields as they are. With many, addMatrix expands them to a dense coded.Matrix, a few rows at a time.
+
+// maxCodedOutputs is the most outputs with which passes use the kernels of coded fields, which take one output at a
+// time. Those of sparse rows and of matrices take several with each vector instruction.
 const maxCodedOutputs = 4
 
 // allowsMatrix reports whether the float32 sums of a coded.Matrix are precise enough. They change the mean loss by
 // about 10⁻⁸, and a tolerance asks the line search to resolve its square.
 func (m *Method) allowsMatrix() bool { return m.Tolerance == 0 || m.Tolerance >= 1e-3 }
 
+// matrices has the *coded.Matrix values that no pass is using, so that their buffers are reused.
 var matrices = sync.Pool{New: func() any { return new(coded.Matrix) }}
 
 // addMatrix adds a block to a pass with many outputs.
@@ -32,23 +37,35 @@ func (p *pass) addMatrix(b *coded.Block) {
 // fieldPass is the part of a pass that concerns the fields of one coded block. Their kernels take all rows of the block,
 // so those that are not trained on get derivatives of 0.
 type fieldPass struct {
-	block   *coded.Block
-	outputs int
-	// These have the elements of all rows for one output after another. Each chunk's margins are replaced by its gradients.
-	// hessians and raised are for the two moments of pass.measure, and raised is empty if it would equal hessians.
-	margins, hessians, raised []float64
-	excess                    []float64 // see coded.Multiplier.AddExcessSquares; only with raised
+	block   *coded.Block // the block whose fields are multiplied; nil while the fieldPass is in the pool
+	outputs int          // the number of the model's outputs
 
-	multiplier coded.Multiplier
+	// These three have the elements of all rows for one output after another.
+
+	// margins has what the fields add to the rows' margins. Once a chunk is done, it has that chunk's gradients.
+	margins []float64
+	// hessians has the rows' second derivatives, which weight the sums of values in pass.measure. It is empty unless the
+	// pass refreshes the preconditioner.
+	hessians []float64
+	// raised has them after raiseCurvature, and weights the sums of squares. It is empty if it would equal hessians.
+	raised []float64
+
+	excess     []float64        // each row's argument of raiseCurvature; only valid with raised
+	multiplier coded.Multiplier // the kernels of fields, with their buffers
 }
 
+// fieldPasses has the *fieldPass values that no pass is using.
 var fieldPasses = sync.Pool{New: func() any { return new(fieldPass) }}
 
 // beginFields computes what the fields of a block add to the margins.
 func (p *pass) beginFields(b *coded.Block) *fieldPass {
-	f, n := fieldPasses.Get().(*fieldPass), b.Rows()*p.method.Outputs
-	f.block, f.outputs = b, p.method.Outputs
-	f.margins, f.hessians, f.raised = buffer.Zeros(f.margins, n), f.hessians[:0], f.raised[:0]
+	f := fieldPasses.Get().(*fieldPass)
+	n := b.Rows() * p.method.Outputs
+	f.block = b
+	f.outputs = p.method.Outputs
+	f.margins = buffer.Zeros(f.margins, n)
+	f.hessians = f.hessians[:0]
+	f.raised = f.raised[:0]
 	for k := range f.outputs {
 		weights := coded.Vector[float32]{Data: p.weights[k:], Stride: f.outputs}
 		f.multiplier.AddMargins(f.output(f.margins, k), b.Fields, weights)
@@ -57,13 +74,14 @@ func (p *pass) beginFields(b *coded.Block) *fieldPass {
 		f.hessians = buffer.Resize(f.hessians, n)
 	}
 	if p.task.refresh && p.method.raisesCurvature() {
-		f.raised, f.excess = buffer.Resize(f.raised, n), buffer.Zeros(f.excess, b.Rows())
+		f.raised = buffer.Resize(f.raised, n)
+		f.excess = buffer.Zeros(f.excess, b.Rows())
 		f.multiplier.AddExcessSquares(f.excess, b.Fields)
 	}
 	return f
 }
 
-// output returns the elements of output k.
+// output returns the elements of output k in margins, hessians or raised.
 func (f *fieldPass) output(all []float64, k int) []float64 {
 	return all[k*f.block.Rows():][:f.block.Rows()]
 }
@@ -96,6 +114,8 @@ func (f *fieldPass) finish(sums []float64, keys int) {
 		slot := func(s int) coded.Vector[float64] {
 			return coded.Vector[float64]{Data: sums[s*keys+k:], Stride: f.outputs}
 		}
+		// AddSums adds weighted values to its first vector, and weighted squares to its second. See pass.sums for the
+		// three slots.
 		f.multiplier.AddSums(slot(0), none, f.block.Fields, f.output(f.margins, k))
 		switch {
 		case len(f.raised) > 0:

@@ -10,35 +10,47 @@ import (
 
 // headSolver applies the part of the preconditioner that accounts for correlations among the most frequent columns (the
 // head). It solves with their block of the Hessian, scaled to a unit diagonal. All outputs share that matrix.
+//
+// Only the solver of the last range has one. It calls setGram after a pass has measured the Gram matrix, and solve once
+// for each search direction, in roundSolveHead.
 type headSolver struct {
-	n       int
-	damping float64 // the relative increase of the diagonal that every column gets: jitter or classDamping
-	gram    packedGram
-	// shares has, for each column, the fraction of its diagonal element that comes from the data rather than the
+	n       int        // the number of head columns
+	damping float64    // the relative increase of the diagonal that every column gets: jitter or classDamping
+	gram    packedGram // the last measured Gram matrix; all zeros before the first
+	// dataShares has, for each column, the fraction of its diagonal element that comes from the data rather than the
 	// penalty, as of the last factorization. A column's correlations are scaled by the square root of its share.
 	// The shares of regular columns (see regularVariance) are negated.
-	shares []float64
+	dataShares []float64
 	// solution has y·P·y (see lbfgs.Recursion.Scale), followed by the solved vector of each output.
-	solution []float64
-	factor   linalg.Triangle // the Cholesky factor, computed on demand from gram and shares
-	memory   packedGram      // holds the rows of factor
+	solution   []float64
+	factor     linalg.Triangle // the Cholesky factor, computed on demand from gram and dataShares; nil until then
+	factorRows packedGram      // holds the rows of factor
 }
 
+// newHeadSolver returns a solver for n head columns, which knows no correlations yet.
 func newHeadSolver(n, outputs int) *headSolver {
-	h := &headSolver{n: n, damping: jitter, gram: make(packedGram, packedGramSize(n)), shares: make([]float64, n), solution: make([]float64, 1+n*outputs)}
+	h := &headSolver{
+		n:          n,
+		damping:    jitter,
+		gram:       make(packedGram, packedGramSize(n)),
+		dataShares: make([]float64, n),
+		solution:   make([]float64, 1+n*outputs),
+	}
 	if outputs > 1 {
 		h.damping = classDamping
 	}
 	return h
 }
 
+// fields lists what checkpoints store, in their order. The factor is computed again from it, with the same bits.
 func (h *headSolver) fields() record.Fields {
-	return record.Fields{[]float64(h.gram), h.shares, h.solution}
+	return record.Fields{[]float64(h.gram), h.dataShares, h.solution}
 }
 
+// setGram replaces the Gram matrix by one that is encoded as by linalg.AppendWords.
 func (h *headSolver) setGram(words []float32) {
 	linalg.FromWords(h.gram[:0], words)
-	clear(h.shares)
+	clear(h.dataShares)
 	h.factor = nil
 }
 
@@ -47,23 +59,26 @@ func (h *headSolver) setGram(words []float32) {
 // output. Both vectors are scaled like the matrix. norm is y·P·y for the diagonal preconditioner, and solve corrects it
 // for the head's correlations.
 func (h *headSolver) solve(norm float64, entries []float64) {
-	shares, solved := entries[:h.n], h.solution[1:]
+	shares := entries[:h.n]
+	solved := h.solution[1:]
 	copy(solved, entries[h.n:])
 	if sampled := h.gram.row(h.n + 1)[h.n]; sampled == 0 { // no correlations are known, so the matrix is the identity
 		h.solution[0] = norm
 		return
 	}
-	if !slices.EqualFunc(shares, h.shares, similarShares) {
-		copy(h.shares, shares)
+	if !slices.EqualFunc(shares, h.dataShares, similarShares) {
+		copy(h.dataShares, shares)
 		h.factor = nil
 	}
 	if h.factor == nil {
 		h.factorize()
 	}
 	for at := 0; at < len(solved); at += h.n {
-		vector, change := solved[at:][:h.n], entries[h.n+len(solved)+at:][:h.n]
+		vector := solved[at:][:h.n]
+		change := entries[h.n+len(solved)+at:][:h.n]
 		h.factor.Forward(vector)
 		h.factor.Backward(vector)
+		// With the matrix L·Lᵀ, the head's part of y·P·y is |L⁻¹·y|² instead of |y|².
 		norm -= linalg.Dot(change, change)
 		h.factor.Forward(change)
 		norm += linalg.Dot(change, change)
@@ -97,21 +112,29 @@ const (
 
 // factorize centers the Gram matrix, scales it to a unit diagonal with damped correlations, and factorizes it.
 func (h *headSolver) factorize() {
-	sums, counts := h.gram.row(h.n), h.gram.row(h.n+1)
-	total, scales := max(sums[h.n], math.SmallestNonzeroFloat32), make([]float64, h.n)
+	sums := h.gram.row(h.n)       // the weighted sum of each column, and then the total weight
+	counts := h.gram.row(h.n + 1) // see packedGram
+	total := max(sums[h.n], math.SmallestNonzeroFloat32)
+	scales := make([]float64, h.n)
+	// tail is about the fraction of the sample's nonzeros that are outside the head.
 	tail := counts[h.n+1] / (meanOf(counts) * float64(len(counts)))
-	h.factor, h.memory = make(linalg.Triangle, h.n), append(h.memory[:0], h.gram...)
+	h.factor = make(linalg.Triangle, h.n)
+	h.factorRows = append(h.factorRows[:0], h.gram...)
 	for i := range h.n {
-		row := h.memory.row(i)
+		row := h.factorRows.row(i)
 		square := row[i]
-		linalg.AddScaled(row, sums[:i+1], -sums[i]/total)
+		linalg.AddScaled(row, sums[:i+1], -sums[i]/total) // centering: Σ w·x·y - (Σ w·x)·(Σ w·y) / Σ w
 		diagonal := 1.0
-		if share := -h.shares[i]; share > 0 {
+		if share := -h.dataShares[i]; share > 0 {
+			// A regular column is scaled as if its variance were exactly 1, and is not damped. 1 - share is the
+			// penalty's part of its diagonal element.
 			scales[i] = math.Sqrt(share / total)
 			diagonal = float64(row[i]*scales[i]*scales[i]) + (1 - share) + jitter
 		} else if square > 0 {
+			// Dividing by more than the column's centered sum of squares shrinks its correlations. A column that the
+			// sample lacks keeps the scale 0, and so has none.
 			damping := h.damping + pseudoRows/counts[i] + float64(tailDamping*tail*max(0, 1-counts[i]/counts[h.n]))
-			scales[i] = math.Sqrt(h.shares[i] / (row[i] + float64(square*damping)))
+			scales[i] = math.Sqrt(h.dataShares[i] / (row[i] + float64(square*damping)))
 		}
 		for j := range i {
 			row[j] *= scales[i] * scales[j]

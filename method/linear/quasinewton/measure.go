@@ -7,19 +7,29 @@ import (
 	"parley/internal/rows/coded"
 )
 
+// This file has what a worker's pass (pass.go) adds when the ranges ask it to refresh the preconditioner. They turn its
+// sums into the means and variances of the columns (preconditioner.go), and into the correlations of the head, which is
+// the set of the most frequent columns (head.go). A row counts with its curvature, the second derivative of its loss.
+
 // measure adds a chunk to the statistics of the preconditioner: the moments of the columns, and the Gram matrix of the
-// head.
+// head. p.hessians must have the weighted curvatures of the chunk's training rows, and measure may raise them. columns is
+// the number of the worker's columns.
+//
+// Sparse values are added here. Those in the fields of a coded block are added by p.matrix, or later by
+// fieldPass.finish, for which the curvatures are stored.
 func (p *pass) measure(rows *batch.CSR, c chunk, columns int) {
-	m, f := p.method, p.coded
-	first, second := p.sums[len(p.weights):], p.sums[2*len(p.weights):]
+	m := p.method
+	f := p.fieldPass
+	first := p.sums[len(p.weights):]    // Σ curvature·x for each key
+	second := p.sums[2*len(p.weights):] // Σ curvature·x², with the raised curvatures
 	mean := meanOf(p.hessians[:len(c.trained)*m.Outputs])
 	if f != nil {
 		f.store(f.hessians, p.hessians, c)
 	}
-	var excess [coded.MatrixRows]float64
+	var excess [coded.MatrixRows]float64 // the argument of raiseCurvature for the values in p.matrix
 	if p.matrix != nil {
 		p.matrix.AddSums(first, p.hessians, c.trained)
-		p.matrix.Square(excess[:])
+		p.matrix.Square(excess[:]) // from here on, AddSums adds squares
 	}
 	for at := 0; at < len(c.trained) && (len(rows.Columns) > 0 || m.raisesCurvature()); at++ {
 		index, values, _ := rows.Known(c.trained[at], columns)
@@ -55,10 +65,12 @@ func (p *pass) measure(rows *batch.CSR, c chunk, columns int) {
 // with extreme values most.
 func (m *Method) raisesCurvature() bool { return m.LogLink || m.Outputs > 1 }
 
-// raiseCurvature gives a row with extreme values a minimum curvature, which damps the steps of its columns before its loss
-// explodes. excess is by how much the row's sum of squares exceeds that of as many unit values. The minimum reaches the
-// mean curvature at extremeSquares.
+// raiseCurvature gives a row with extreme values a minimum curvature, which damps the steps of its columns before its
+// loss explodes. excess is by how much the row's sum of squares exceeds that of as many unit values, and mean is the mean
+// curvature of the rows.
 func raiseCurvature(hessians []float64, mean, excess float64) {
+	// The minimum reaches the mean at this excess, which is that of a single value of about 55. A lower one would also
+	// slow down the columns of harmless rows, and a higher one would let more steps overshoot.
 	const extremeSquares = 3000
 	least := mean * excess / extremeSquares
 	for k := range hessians {
@@ -66,13 +78,14 @@ func raiseCurvature(hessians []float64, mean, excess float64) {
 	}
 }
 
-// sampleHead adds a sample of the training rows to the Gram matrix. It draws rows in proportion to their curvature (second
-// derivative), because a few rows may have most of it, and weights them by the inverse of that probability. From the
-// threshold on, a row is always drawn.
+// sampleHead adds a sample of the training rows to the Gram matrix. It draws rows in proportion to their curvature,
+// because a few rows may have most of it, and weights them by the inverse of that probability. From the threshold on, a
+// row is always drawn.
 func (p *pass) sampleHead(rows *batch.CSR, trained []int, columns int, threshold float64) {
 	const stream = 0x6772616d // an arbitrary salt, which keeps this hash independent of the one that assigns folds
 	outputs := p.method.Outputs
 	for at, i := range trained {
+		// The draw is uniform in [0, 1). It is a hash of the row's number, so it is the same on any trainer.
 		draw := float64(linalg.Mix(stream^linalg.Mix(uint64(rows.FirstRow)+uint64(i)))>>11) / (1 << 53)
 		curvature := p.hessians[at]
 		if outputs > 1 {
@@ -81,9 +94,11 @@ func (p *pass) sampleHead(rows *batch.CSR, trained []int, columns int, threshold
 		if !(curvature > draw*threshold) {
 			continue
 		}
-		g, weight := p.sampler, max(curvature, threshold)
-		if len(p.block.Fields) > 0 {
-			g.drawn, g.weights = append(g.drawn, int(rows.FirstRow-p.block.FirstRow)+i), append(g.weights, weight)
+		g := p.sampler
+		weight := max(curvature, threshold) // the curvature divided by the probability of the draw
+		if len(p.block.Fields) > 0 {        // rows lacks the values of the fields, so addDrawn expands the row
+			g.drawn = append(g.drawn, int(rows.FirstRow-p.block.FirstRow)+i)
+			g.weights = append(g.weights, weight)
 		} else {
 			index, values, _ := rows.Known(i, columns)
 			g.add(index, values, weight)

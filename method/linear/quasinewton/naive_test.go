@@ -193,7 +193,7 @@ func (n *naive) preconditioner(strength float64) (apply func([]float64) []float6
 			inverse[key] = 0
 		}
 	}
-	shares := n.solvers[0].head.shares // the solver keeps its factorization until the penalty's share has doubled or halved
+	shares := n.solvers[0].head.dataShares // the solver keeps its factorization until the penalty's share has doubled or halved
 	for a, column := range m.Head {
 		share := 0.0
 		for k, curvature := range n.at.curvature {

@@ -1,7 +1,8 @@
 package quasinewton
 
-// With an L1 penalty the method is OWL-QN (Andrew and Gao, 2007). No weight may change its sign within a step, so the
-// step stays in one orthant, where the objective is smooth.
+// This file has what the solver (solver.go) does differently with an L1 penalty, under which the method is OWL-QN
+// (Andrew and Gao, 2007). No weight may change its sign within a step, so the step stays in one orthant, where the
+// objective is smooth. slotGradient never includes the L1 penalty, so the L-BFGS history describes the smooth part alone.
 
 // pseudoGradient returns the derivative of the objective, including the L1 penalty, for the block's key i. At a weight
 // of 0, where the penalty has a kink, it is the one-sided derivative in the direction that lowers the objective, or 0
@@ -26,7 +27,8 @@ func (s *solver) setPseudoGradient(dst []float32, b block) {
 	}
 }
 
-// maskInactive zeroes the elements of x whose weights the L1 penalty holds at 0.
+// maskInactive zeroes the elements of x whose weights the L1 penalty holds at 0. setInverse applies it to the
+// preconditioner, which leaves those weights out.
 func (s *solver) maskInactive(b block, x []float32) {
 	gradient := b.Slot(slotGradient)
 	for i, weight := range b.penalized().Slot(slotPoint) {
@@ -45,7 +47,7 @@ func (s *solver) setTrial(b block) {
 	trial := b.Slot(slotTrial)
 	gradient := b.Slot(slotGradient)
 	for i, sign := range b.penalized().Slot(slotPoint) {
-		if sign == 0 {
+		if sign == 0 { // a weight of 0 may only move downhill
 			sign = -s.pseudoGradient(b, i, 0, gradient[i])
 		}
 		if !(sign > 0 && trial[i] > 0 || sign < 0 && trial[i] < 0) {

@@ -11,40 +11,50 @@ import (
 	"parley/trainer"
 )
 
-// pass is the state of one worker's pass over its rows.
+// pass is the state of one worker's pass over its rows, in which it sums their losses and the gradient at the trial
+// point. workers.Contribute creates it, calls add for each block of rows, and pushes its contribution. One goroutine uses
+// it.
 type pass struct {
-	*workers
-	*passSums
-	weights []float32 // the trial weights of the worker's columns, and then the biases
-	// sums has the gradient. If task.refresh is set, each column's curvature-weighted sums of values and of squared
-	// values follow.
+	*workers            // the method, the model and the task, which the pass only reads
+	*passSums           // the scalar results so far
+	weights   []float32 // the trial weights of the worker's columns, and then the biases
+	// sums has the gradient, in the layout of weights. If task.refresh is set, two more vectors of that length follow:
+	// each column's curvature-weighted sums of values and of squared values.
 	sums    []float64
-	sampler *gramSampler
-	rows    int64
-	classes []float32
-	coded   *fieldPass    // nil unless the current block has fields
-	matrix  *coded.Matrix // replaces coded in a model with many outputs
+	sampler *gramSampler // sums the Gram matrix of the head, if the task asks for that
+	rows    int64        // the rows of the training set so far, including the validation fold and those of weight 0
+	classes []float32    // the label of each class, in ascending order
 
-	block *coded.Block // the current one
+	block     *coded.Block  // the block that is being added
+	fieldPass *fieldPass    // nil unless that block has fields, and the model few outputs
+	matrix    *coded.Matrix // nil unless that block has fields, and the model many outputs
 
-	// selected has the current chunk's rows of nonzero weight: first the training rows, and then the validation rows,
-	// which validating also lists.
-	selected, validating []int
-	parts                []uint8 // see plan.Plan.TrainingParts
-	labels               []float32
-	losses, nullLosses   []float64
-	squares              []float32 // the squared values of the current row
-	gradients, hessians  []float64 // one element for each selected row and output
+	// The rest describes the current chunk.
+	parts      []uint8   // the fold of each row, or 0 if the pass leaves it out; see plan.Plan.TrainingParts
+	selected   []int     // the indexes of the rows of nonzero weight: first the training rows, then the validation rows
+	validating []int     // the indexes of the validation rows alone
+	labels     []float32 // the label of each selected row
+	losses     []float64 // the loss of each selected row
+	nullLosses []float64 // the loss of each validation row under the null model; only valid in validate
+	gradients  []float64 // for each selected row and output, the margin, and then the loss's derivative by it
+	hessians   []float64 // the second derivatives, in the same layout
+	squares    []float32 // the squared values of the current row
 }
 
 // newPass begins a pass at the given weights. places is trainer.SparsePass.Places.
 func (w *workers) newPass(worker param.Worker, weights []float32, places func(columns []uint32) []int) *pass {
 	m := w.method
-	p := &pass{workers: w, passSums: newPassSums(m.Outputs), weights: weights, sums: w.Sums(len(weights) * w.task.pushed())}
+	p := &pass{
+		workers:  w,
+		passSums: newPassSums(m.Outputs),
+		weights:  weights,
+		sums:     w.Sums(len(weights) * w.task.floatsPerKey()),
+	}
 	p.classes = w.Plan.Train.LabelValues()
 	p.sampler = samplers.Get().(*gramSampler)
 	if w.task.measuresGram() {
-		p.sampler.gram, p.sampler.n = w.Sums(packedGramSize(len(m.Head))), len(m.Head)
+		p.sampler.gram = w.Sums(packedGramSize(len(m.Head)))
+		p.sampler.n = len(m.Head)
 		p.sampler.places = make([]int16, len(weights)/m.Outputs)
 		for i, at := range places(m.Head) {
 			if at >= 0 {
@@ -52,7 +62,7 @@ func (w *workers) newPass(worker param.Worker, weights []float32, places func(co
 			}
 		}
 	}
-	if worker == 0 {
+	if worker == 0 { // it relays the totals of the ranges' sums about the trial point
 		copy(p.trial[:], w.totals)
 	}
 	return p
@@ -60,27 +70,30 @@ func (w *workers) newPass(worker param.Worker, weights []float32, places func(co
 
 // chunk is a run of a block's rows, few enough for their derivatives to stay in the CPU cache. A shard is one chunk.
 type chunk struct {
-	first, end int
+	first, end int   // it has the rows from first up to, but not including, end
 	trained    []int // its training rows of nonzero weight
 }
 
+// chunkRows is the most rows in a chunk. It is the most that a shard has, and the losses and derivatives of so many rows
+// take 24 KB with one output.
 const chunkRows = 1024
 
 // add adds a block to the pass.
 func (p *pass) add(b *coded.Block) {
-	p.block, p.coded = b, nil
+	p.block = b
+	p.fieldPass = nil
 	if len(b.Fields) > 0 && p.method.Outputs > maxCodedOutputs {
 		p.addMatrix(b)
 		return
 	}
 	if len(b.Fields) > 0 {
-		p.coded = p.beginFields(b)
+		p.fieldPass = p.beginFields(b)
 	}
 	for first := 0; first < b.Rows(); first += chunkRows {
 		p.addChunk(&b.CSR, p.selectRows(&b.CSR, first, min(first+chunkRows, b.Rows())))
 	}
-	if p.coded != nil {
-		p.coded.finish(p.sums, len(p.weights))
+	if p.fieldPass != nil {
+		p.fieldPass.finish(p.sums, len(p.weights))
 	}
 }
 
@@ -101,8 +114,8 @@ func (p *pass) addChunk(rows *batch.CSR, c chunk) {
 		index, values, _ := rows.Known(c.trained[at], columns)
 		scatter(p.sums, index, values, p.gradients[at*outputs:][:outputs])
 	}
-	if p.coded != nil {
-		p.coded.store(p.coded.margins, p.gradients, c)
+	if p.fieldPass != nil {
+		p.fieldPass.store(p.fieldPass.margins, p.gradients, c)
 	}
 	if p.matrix != nil {
 		p.matrix.AddSums(p.sums, p.gradients, c.trained)
@@ -116,7 +129,8 @@ func (p *pass) addChunk(rows *batch.CSR, c chunk) {
 func (p *pass) addWeighted(rows *batch.CSR, trained []int) {
 	outputs := p.method.Outputs
 	for at, i := range trained {
-		weight, gradient := batch.Weight(rows.Weights, i), p.gradients[at*outputs:][:outputs]
+		weight := batch.Weight(rows.Weights, i)
+		gradient := p.gradients[at*outputs:][:outputs]
 		p.loss += float64(weight * p.losses[at])
 		p.weight += weight
 		p.trainedWeights[p.classOf(at)] += weight
@@ -135,9 +149,13 @@ func (p *pass) addWeighted(rows *batch.CSR, trained []int) {
 	}
 }
 
-// addUnweighted is a faster addWeighted for n rows of weight 1 and a single output.
+// addUnweighted is a faster addWeighted for n rows of weight 1 and a single output. It keeps the sums in local
+// variables, so that they stay in registers.
 func (p *pass) addUnweighted(n int) {
-	loss, squares, gradient, curvature := p.loss, p.squaredGradients, p.biasGradient[0], p.biasCurvature[0]
+	loss := p.loss
+	squares := p.squaredGradients
+	gradient := p.biasGradient[0]
+	curvature := p.biasCurvature[0]
 	losses, hessians := p.losses[:n], p.hessians[:n]
 	for at, g := range p.gradients[:n] {
 		loss += losses[at]
@@ -145,7 +163,10 @@ func (p *pass) addUnweighted(n int) {
 		gradient += g
 		curvature += hessians[at]
 	}
-	p.loss, p.squaredGradients, p.biasGradient[0], p.biasCurvature[0] = loss, squares, gradient, curvature
+	p.loss = loss
+	p.squaredGradients = squares
+	p.biasGradient[0] = gradient
+	p.biasCurvature[0] = curvature
 	p.weight += float64(n)
 	p.trainedWeights[0] += float64(n)
 }
@@ -163,9 +184,12 @@ func (p *pass) classOf(at int) (k int) {
 // penalty.
 func (p *pass) validate(rows *batch.CSR, from int) {
 	p.nullLosses = buffer.Resize(p.nullLosses, len(p.validating))
-	limit, null := p.method.MaxExcess, p.nullLosses
+	limit := p.method.MaxExcess
+	null := p.nullLosses
 	if limit > 0 {
-		margins, bias := p.gradients[from:], []float32{0}
+		// The null model has only a bias. The derivatives of validation rows are not needed, so their room is reused.
+		margins := p.gradients[from:]
+		bias := []float32{0}
 		p.Plan.Scaling.AddOffsets(bias)
 		for at, i := range p.validating {
 			margins[at] = linalg.WithExposure(float64(bias[0]), rows.Exposure, i)
@@ -173,7 +197,8 @@ func (p *pass) validate(rows *batch.CSR, from int) {
 		p.model.DeriveAll(null, margins, p.hessians[from:], p.labels[from:])
 	}
 	for at, i := range p.validating {
-		weight, loss := batch.Weight(rows.Weights, i), p.losses[from+at]
+		weight := batch.Weight(rows.Weights, i)
+		loss := p.losses[from+at]
 		if most := null[at] + limit; limit > 0 && !(loss <= most) {
 			p.clipped += float64(weight * (loss - most))
 			loss = most
@@ -202,22 +227,30 @@ func (p *pass) selectRows(rows *batch.CSR, first, end int) chunk {
 			keeps[part].trained = 1
 		}
 	}
-	trained, validating, t, v := buffer.Resize(p.selected, end-first), buffer.Resize(p.validating, end-first), 0, 0
+	trained := buffer.Resize(p.selected, end-first)
+	validating := buffer.Resize(p.validating, end-first)
+	t, v := 0, 0 // how many rows each list has kept
 	for i, part := range p.parts {
 		trained[t], validating[v] = first+i, first+i
 		t, v = t+int(keeps[part].trained), v+int(keeps[part].validating)
 	}
-	p.selected, p.validating = append(trained[:t], validating[:v]...), validating[:v]
+	p.selected = append(trained[:t], validating[:v]...)
+	p.validating = validating[:v]
 	return chunk{first, end, trained[:t]}
 }
 
 // setMargins computes the margins (raw scores) of the selected rows. It stores them in p.gradients, where DeriveAll
 // replaces them by the gradients.
 func (p *pass) setMargins(rows *batch.CSR, columns int) {
-	n, outputs := len(p.selected), p.method.Outputs
-	p.labels, p.losses = buffer.Resize(p.labels, n), buffer.Resize(p.losses, n)
-	p.gradients, p.hessians = buffer.Resize(p.gradients, n*outputs), buffer.Resize(p.hessians, n*outputs)
-	labels, margins, all := p.labels, p.gradients, rows.Labels
+	n := len(p.selected)
+	outputs := p.method.Outputs
+	p.labels = buffer.Resize(p.labels, n)
+	p.losses = buffer.Resize(p.losses, n)
+	p.gradients = buffer.Resize(p.gradients, n*outputs)
+	p.hessians = buffer.Resize(p.hessians, n*outputs)
+	labels := p.labels
+	margins := p.gradients
+	all := rows.Labels
 	for at, i := range p.selected {
 		labels[at] = all[i]
 	}
@@ -226,8 +259,8 @@ func (p *pass) setMargins(rows *batch.CSR, columns int) {
 			margins[at] = x
 		}
 	}
-	if p.coded != nil {
-		p.coded.addMargins(margins, p.selected)
+	if p.fieldPass != nil {
+		p.fieldPass.addMargins(margins, p.selected)
 	}
 	if p.matrix != nil {
 		p.matrix.AddMargins(margins, p.selected)
@@ -254,7 +287,7 @@ func scatter(sums []float64, index []uint32, values []float32, factors []float64
 	}
 }
 
-// complete finishes the sums after the last shard: it adds the gradient of the biases, and the buffered dense rows.
+// complete finishes the sums after the last block: it adds the gradient of the biases, and the buffered dense rows.
 func (p *pass) complete() {
 	copy(p.sums[len(p.weights)-p.method.Outputs:], p.biasGradient)
 	p.sampler.flush()

@@ -10,17 +10,18 @@ import (
 )
 
 // path follows the regularization path: it decides which objective the solver minimizes, and when it has converged.
-// Every range has an identical copy.
+// Every range has an identical copy, whose advance the solver calls for each accepted point.
 //
 // A level is one of the decreasing L2 strengths in Strengths. For each validation fold, path moves to the next level as
 // soon as the validation loss has settled, until that loss no longer falls. The final fit then uses all rows. If it
-// starts from scratch, it descends one level per step until it reaches the chosen strength.
+// starts from scratch, it descends one level per step until it reaches the chosen strength. This file has the
+// final fit, and search.go the folds.
 type path struct {
 	*Method
-	task
-	passes int
-	level  int     // the current index into Strengths
-	chosen float64 // the L2 strength that the search chose for the final fit
+	task           // the next pass; solver.task fills in refresh and postponed
+	passes int     // the passes so far, in all folds and with the rejected ones
+	level  int     // the current index into Strengths; len(Strengths) if only chosen applies
+	chosen float64 // the L2 strength that the search chose for the final fit; 0 before that, and without a search
 	stalls int     // consecutive line searches that have failed
 
 	objective  float64            // the objective at the accepted point
@@ -29,23 +30,32 @@ type path struct {
 	decrement  float64            // g·P·g/2: the decrease that a Newton step with a diagonal Hessian predicts
 	steps      int                // the steps accepted since the objective last changed
 	decreases  [maxWindow]float64 // what the most recent steps decreased the objective by, latest first
-	validation float64            // the mean validation loss at the accepted point
-	// These are the mean training and validation losses at the end of the previous level.
-	lossBefore, validationBefore float64
 
-	losses []float64 // the mean validation loss at each level of this fold
-	totals []float64 // for each level, the validation loss summed over the completed folds
-	weight float64   // the total weight of those folds' validation rows
+	// The rest is the state of the search.
+	validation       float64   // the mean validation loss at the accepted point
+	lossBefore       float64   // the mean training loss at the end of the previous level
+	validationBefore float64   // the mean validation loss at that time
+	levelLosses      []float64 // the mean validation loss at each level of this fold
+	totalLosses      []float64 // for each level, the weighted validation loss summed over the completed folds
+	totalWeight      float64   // the total weight of those folds' validation rows
 }
 
+// newPath returns a path at level 0 of the first fold, or of the final fit if there is no search.
 func newPath(m *Method) *path {
 	n := len(m.Strengths)
-	return &path{Method: m, task: task{fold: min(1, m.folds)}, losses: make([]float64, n), totals: make([]float64, n)}
+	return &path{
+		Method:      m,
+		task:        task{fold: min(1, m.folds)},
+		levelLosses: make([]float64, n),
+		totalLosses: make([]float64, n),
+	}
 }
 
+// fields lists the state in the order in which checkpoints store it.
 func (p *path) fields() record.Fields {
-	return record.Fields{p.task.fields(), &p.passes, &p.level, &p.chosen, &p.stalls, &p.objective, &p.gain, &p.steps, p.decreases[:],
-		&p.decrement, &p.dispersion, &p.validation, &p.lossBefore, &p.validationBefore, p.losses, p.totals, &p.weight}
+	return record.Fields{p.task.fields(), &p.passes, &p.level, &p.chosen, &p.stalls,
+		&p.objective, &p.gain, &p.steps, p.decreases[:], &p.decrement, &p.dispersion,
+		&p.validation, &p.lossBefore, &p.validationBefore, p.levelLosses, p.totalLosses, &p.totalWeight}
 }
 
 // strength returns the L2 strength that the path currently adds to the job's own penalties.
@@ -56,6 +66,8 @@ func (p *path) strength() float64 {
 	return p.chosen
 }
 
+// objectiveOf returns the objective at a pass's trial point: the mean training loss, the job's own penalties, and the
+// path's penalty at its current strength.
 func (p *path) objectiveOf(pass *passSums) float64 {
 	return pass.loss/pass.weight + pass.trial[termPenalty] + float64(p.strength()/2*pass.trial[termDistance])
 }
@@ -88,6 +100,7 @@ func (p *path) advance(pass *passSums, stepped bool) action {
 	} else {
 		next = p.converge(pass)
 	}
+	// The decision may have changed the strength, and with it the objective at the same point.
 	p.objective = p.objectiveOf(pass)
 	p.gain += objective - p.objective
 	if next == startOver {
@@ -96,26 +109,51 @@ func (p *path) advance(pass *passSums, stepped bool) action {
 	return next
 }
 
-func (p *path) enter(level int) { p.level, p.steps, p.stalls = level, 0, 0 }
+// enter begins to minimize a new objective, at the given level.
+func (p *path) enter(level int) {
+	p.level = level
+	p.steps = 0
+	p.stalls = 0
+}
 
 // stuck reports whether two line searches in a row have failed. The first failure drops the history, so even a
 // preconditioned gradient step has failed, as happens when only rounding errors are left.
 func (p *path) stuck() bool { return p.stalls >= 2 }
 
+// A fit has converged when its recent steps together decreased the objective by less than a threshold. Smaller values
+// of these constants cost more passes, and larger ones leave the model further from the optimum.
 const (
-	// A fit has converged when its recent steps together decreased the objective by less than errorShare of the loss's
-	// standard error, since sampling noise hides anything smaller. That threshold is clamped between leastShare and
-	// mostShare of path.scale. Intermediate fits use the looser roughShare. Smaller values cost more passes.
-	errorShare, leastShare, mostShare, roughShare = 0.04, 1e-4, 5e-4, 1e-3
-	// The recent steps are the last third of all steps, within these bounds. A window that grows keeps slow progress
-	// from being mistaken for convergence.
-	minWindow, maxWindow = 2, 32
-	// At the optimum, each output's mean prediction equals its mean label. Convergence allows a difference of
-	// errorShare of that mean's standard error, clamped between these fractions of the mean.
-	leastBias, mostBias = 5e-4, 2.5e-3
-	// The kink of the pinball (quantile) loss is smoothed, over a width that shrinks in stages. That ends when the
-	// width is at most lastWidth of both the objective and the initial width, or at lastStage.
-	lastWidth, lastStage = 0.02, 10
+	// errorShare is the threshold as a fraction of the loss's standard error, since sampling noise hides anything
+	// smaller.
+	errorShare = 0.04
+	// leastShare and mostShare clamp that threshold, as fractions of path.scale.
+	leastShare = 1e-4
+	mostShare  = 5e-4
+	// roughShare is the looser fraction of path.scale for intermediate fits, whose weights are not the result.
+	roughShare = 1e-3
+)
+
+// The recent steps are the last third of all steps, within these bounds. A window that grows keeps slow progress from
+// being mistaken for convergence.
+const (
+	minWindow = 2  // a single step may be small only because the line search has shortened it
+	maxWindow = 32 // the length of path.decreases, and so part of the format of checkpoints
+)
+
+// At the optimum, each output's mean prediction equals its mean label. Convergence allows a difference of errorShare of
+// that mean's standard error, clamped between these fractions of the mean. They trade passes against calibration.
+const (
+	leastBias = 5e-4
+	mostBias  = 2.5e-3
+)
+
+// The kink of the pinball (quantile) loss is smoothed, over a width that shrinks in stages. Each stage costs passes, and
+// brings the fit closer to the exact quantile.
+const (
+	// lastWidth ends the stages when the width is at most this fraction of both the objective and the initial width.
+	lastWidth = 0.02
+	// lastStage ends them in any case, even if the objective is 0. The width is then a millionth of the initial one.
+	lastStage = 10
 )
 
 // converge decides the next action of the final fit. The fit descends to the chosen strength, narrows the smoothing of
@@ -127,10 +165,12 @@ func (p *path) converge(pass *passSums) action {
 		}
 		return takeStep
 	}
-	narrows := p.Smoothing > 0 && p.stage < lastStage && param.SmoothingAt(p.Smoothing, p.stage) > lastWidth*min(p.objective, p.Smoothing)
+	narrows := p.Smoothing > 0 && p.stage < lastStage &&
+		param.SmoothingAt(p.Smoothing, p.stage) > lastWidth*min(p.objective, p.Smoothing)
 	measure, threshold := p.stoppingRule()
 	if narrows {
-		measure, threshold = p.recentDecrease(), max(p.negligible(), roughShare*p.scale(p.objective))
+		measure = p.recentDecrease()
+		threshold = max(p.negligible(), roughShare*p.scale(p.objective))
 	}
 	switch converged := p.steps >= minWindow && measure <= threshold && p.calibrated(pass); {
 	case !converged && !p.stuck():
@@ -192,10 +232,12 @@ func (p *path) convergesFast() bool {
 // predicted decrease must be at most 5% of the gain so far, or be explained by rounding errors. The bound is loose
 // because a diagonal Hessian counts the same decrease once for each of several correlated columns.
 func (p *path) stationary() bool {
-	const share, roundingErrors = 0.05, 1e5
+	const share = 0.05
+	const roundingErrors = 1e5 // a wide margin, since a fit that fails this test goes on until its epochs are used up
 	return p.decrement <= max(share*max(p.gain, p.noise(p.objective)), roundingErrors*p.roundingError())
 }
 
+// recentDecrease returns what the recent steps (see minWindow) have together decreased the objective by.
 func (p *path) recentDecrease() float64 {
 	return linalg.Sum(p.decreases[:min(p.steps, max(minWindow, min(maxWindow, p.steps/3)))])
 }
@@ -235,7 +277,8 @@ func (p *path) scale(loss float64) float64 {
 func (p *path) negligible() float64 {
 	// For normal errors, one row's loss has the standard deviation dispersion/√2, so the mean loss has the standard
 	// error dispersion/√(2·Rows), which equals noise·√(Rows/2).
-	scale, standardError := p.scale(p.objective), p.noise(p.objective)*math.Sqrt(p.Rows/2)
+	scale := p.scale(p.objective)
+	standardError := p.noise(p.objective) * math.Sqrt(p.Rows/2)
 	if !p.savesPasses() { // the fit then does not stop at the sampling noise
 		standardError = 0
 	}
@@ -259,6 +302,8 @@ func (p *path) noise(loss float64) float64 {
 	return p.Dispersion / p.Rows
 }
 
+// progress returns what is displayed of the fit: the objective and, where they are meaningful, the state of the stopping
+// rule and the estimated fraction of the passes that is done.
 func (p *path) progress() optim.Progress {
 	progress := optim.Progress{Objective: p.objective, Fold: p.fold}
 	if p.fold == 0 && p.steps >= minWindow && p.Smoothing == 0 {

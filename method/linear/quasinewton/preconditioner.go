@@ -9,10 +9,15 @@ import (
 	"parley/internal/param"
 )
 
+// This file has the solver's preconditioner. solver.evaluate refreshes it from the sums of a pass, and the rounds that
+// compute a search direction apply it between the two loops of L-BFGS (recursion.go). It scales the gradient so that
+// columns of very different frequency and size converge together.
+//
 // The preconditioner P approximates the inverse Hessian of an equivalent model whose columns are all centered, since
 // centering decouples the weights from the biases. A diagonal element of that Hessian is the column's variance times
-// the output's mean curvature (second derivative of the loss), plus the L2 strength. For the head columns, P also
-// accounts for correlations (head.go). Means and variances weight the rows by their curvature for each output.
+// the output's mean curvature (second derivative of the loss), plus the L2 strength. For the head columns, which are
+// the most frequent ones, P also accounts for correlations (head.go). Means and variances weight the rows by their
+// curvature for each output.
 
 // meanOf returns the mean of some numbers.
 func meanOf(x []float64) float64 { return linalg.Sum(x) / float64(len(x)) }
@@ -22,10 +27,13 @@ func meanOf(x []float64) float64 { return linalg.Sum(x) / float64(len(x)) }
 func (s *solver) refresh(sums, gram []float32) {
 	// A variance gets this share of the squared mean added, so that a nearly constant column does not take huge steps.
 	const leastVariance = 0.01
-	scales := buffer.Map(s.curvature, func(curvature float64) float32 { return float32(1 / max(curvature*s.weight, 1e-30)) })
+	// Dividing by an output's total curvature turns sums into means. The floor keeps the reciprocal within float32.
+	scales := buffer.Map(s.curvature, func(curvature float64) float32 {
+		return float32(1 / max(curvature*s.weight, 1e-30))
+	})
 	s.each(func(b block) {
 		means, variances := b.Slot(slotMean), b.Slot(slotVariance)
-		repeat(variances, scales)
+		repeat(variances, scales) // variances holds the scales, then the mean squares, and then the result
 		linalg.Multiply(means, variances, sums[b.lo:b.hi])
 		linalg.Multiply(variances, variances, sums[s.Keys:][b.lo:b.hi])
 		for i, mean := range means {
@@ -35,10 +43,11 @@ func (s *solver) refresh(sums, gram []float32) {
 	if s.Dense && s.path.passes > s.HeadAfter {
 		s.eachHeadColumn(func(_ int, b block) { roundToRegular(b.Slot(slotVariance)) })
 	}
-	if b, has := s.biases(); has {
+	if b, has := s.biases(); has { // a bias is not centered, so its diagonal element is the mean curvature itself
 		repeat(b.Slot(slotVariance), []float32{1})
 	}
-	s.gramPart, s.age = slices.Clone(gram), 0
+	s.gramPart = slices.Clone(gram)
+	s.age = 0
 }
 
 // The columns of an embedding are so collinear that scaling them unequally by a few percent spoils the head's inverse. So
@@ -49,9 +58,15 @@ const regularVariance = 1
 // roundToRegular makes a column regular if its variances are near 1, and differ among the outputs by less than about a
 // third. Those of a column with rare, extreme values differ far more, and the diagonal has to follow them.
 func roundToRegular(variances []float32) {
-	const leastMean, mostMean, mostSpread = 0.4, 2, 1.1
+	// Wider bounds would keep more columns on one scale, but make their diagonal elements less accurate.
+	const (
+		leastMean  = 0.4
+		mostMean   = 2
+		mostSpread = 1.1 // of the mean square over the squared mean: a standard deviation of √0.1 times the mean
+	)
 	n := float64(len(variances))
-	mean, meanSquare := float64(linalg.Sum(variances))/n, linalg.SumSquares(variances)/n
+	mean := float64(linalg.Sum(variances)) / n
+	meanSquare := linalg.SumSquares(variances) / n
 	if leastMean < mean && mean < mostMean && meanSquare < mostSpread*mean*mean {
 		repeat(variances, []float32{regularVariance})
 	}
@@ -75,6 +90,7 @@ func (s *solver) addProducts(dst, x, slot []float32, outputs []float64, scale fl
 
 // setInverse sets dst to the diagonal part of the preconditioner: the reciprocals of the Hessian's diagonal.
 func (s *solver) setInverse(dst []float32, b block) {
+	// dst gets the L2 strength first, of which unpenalized keys have only the damping, and then variance·curvature.
 	strength := max(s.path.strength(), s.Damping)
 	repeat(dst, []float32{float32(strength + s.l2)})
 	for i := 0; i < len(dst) && len(b.Factors) > 0; i++ {
@@ -85,12 +101,13 @@ func (s *solver) setInverse(dst []float32, b block) {
 	// The Newton step of a rare column with a large residual would overshoot. Adding |gradient|/maxStep to the diagonal
 	// keeps gradient/diagonal below maxStep.
 	if s.BoundSteps {
-		const maxStep = 3
+		const maxStep = 3 // in units of the margin; a lower bound is safer, but distant weights then take more steps
 		variances := b.penalized().Slot(slotVariance)
 		for i, gradient := range b.Slot(slotGradient) {
 			if s.Dense && i < len(variances) && variances[i] == regularVariance {
 				continue
 			}
+			// Clearing the sign bit gives |gradient|.
 			dst[i] += float32(math.Float32frombits(math.Float32bits(gradient)&^(1<<31)) * (1.0 / maxStep))
 		}
 	}
@@ -108,7 +125,8 @@ func (s *solver) center(dst, x []float32, b block, biases []float64) {
 
 // precondition centers the recursion's vector, and divides it by the diagonal.
 func (s *solver) precondition(b block) {
-	work, inverse := b.Slot(slotWork), s.scratch.Get(b.hi-b.lo)
+	work := b.Slot(slotWork)
+	inverse := s.scratch.Get(b.hi - b.lo)
 	defer s.scratch.Put(inverse)
 	s.setInverse(inverse, b)
 	s.center(work, work, b, s.workBiases())
@@ -149,17 +167,24 @@ func (s *solver) eachHeadColumn(visit func(i int, b block)) {
 	}
 }
 
-// shareHead fills in the entries that headSolver.solve needs, for the head columns that this range stores.
-func (s *solver) shareHead(entries []float64) {
-	n, inverse, centered := len(s.Head), make([]float32, s.Outputs), make([]float32, s.Outputs)
-	shares, vector, change := entries[:n], entries[n:], entries[n*(1+s.Outputs):]
+// broadcastHead fills in the entries that headSolver.solve needs, for the head columns that this range stores. The
+// head's matrix has a unit diagonal, so a gradient is multiplied by the root of the diagonal preconditioner. The
+// recursion's vector has been multiplied by all of it already, and is therefore divided by the root.
+func (s *solver) broadcastHead(entries []float64) {
+	n := len(s.Head)
+	inverse := make([]float32, s.Outputs)
+	centered := make([]float32, s.Outputs)
+	shares := entries[:n]
+	vector := entries[n:]
+	change := entries[n*(1+s.Outputs):]
 	s.eachHeadColumn(func(i int, b block) {
 		s.lastChange(inverse, centered, b)
 		variances := b.Slot(slotVariance)
 		for k, x := range b.Slot(slotWork) {
 			if root := math.Sqrt(float64(inverse[k])); root > 0 {
 				shares[i] += float64(variances[k]) * s.curvature[k] * float64(inverse[k]) / float64(s.Outputs)
-				vector[k*n+i], change[k*n+i] = float64(x)/root, float64(centered[k])*root
+				vector[k*n+i] = float64(x) / root
+				change[k*n+i] = float64(centered[k]) * root
 			}
 		}
 		if s.Dense && variances[0] == regularVariance {
@@ -169,7 +194,7 @@ func (s *solver) shareHead(entries []float64) {
 }
 
 // applyHead replaces the head columns' elements of the recursion's vector by those in a headSolver.solution, and sets
-// lbfgs.Recursion.Scale.
+// lbfgs.Recursion.Scale. Multiplying by the root of the diagonal preconditioner undoes the scaling of the head's matrix.
 func (s *solver) applyHead(solution []float64) {
 	inverse := make([]float32, s.Outputs)
 	s.eachHeadColumn(func(i int, b block) {

@@ -1,15 +1,3 @@
-// Package quasinewton is the default training method for linear models that are too large for the exact Hessian. It is
-// a preconditioned L-BFGS that follows the regularization path, from strong L2 penalties to weak ones, and chooses the
-// L2 strength by validation on the way (docs/adr/0046-quasi-newton.md).
-//
-// An epoch is one pass over the rows, followed by four rounds in which the parameter ranges compute the next search
-// direction. Ranges do not talk to each other. To sum over all parameters, each range attaches its partial sums to the
-// response to a pull, and worker 0 pushes the totals back to all of them. All ranges thus make the same decisions.
-//
-// The head is the set of the most frequent columns, whose correlations the preconditioner takes into account. Every
-// range adds up a part of their Gram matrix, and worker 0 forwards the parts to the last range, which solves with it.
-//
-// Package method creates one immutable Method for each job.
 package quasinewton
 
 import (
@@ -24,6 +12,9 @@ import (
 	"parley/trainer"
 )
 
+// This file has Method, which package method creates for a job, and what the method's two halves tell each other: the
+// solver of each range (solver.go) sends a task and a rangeMessage, and the workers (worker.go) return passSums.
+
 // These are the rounds of an epoch, in order. Only the first reads the data.
 const (
 	roundPass       = iota // workers evaluate the trial point
@@ -31,31 +22,42 @@ const (
 	roundSolveHead         // the last range solves for the head columns
 	roundApplyHead         // the ranges that own head columns apply that solution
 	roundSecondLoop        // the second loop, which gives the next trial point
-	rounds
+	rounds                 // the number of rounds in an epoch
 )
 
-// Method implements method.Method and ps.FullBatch.
+// Method is the preconditioned L-BFGS of one job. It implements method.Method and ps.FullBatch, and is immutable.
 type Method struct {
 	ps.SparseMethod
-	*param.NewtonSettings
-	*param.PathSettings
-	l1, l2    float64 // the penalties that the job sets; unlike the path's, they have a factor per column
-	folds     int     // the number of validation folds in the search for the L2 strength; 0 for no search
-	maxPasses int
+	*param.NewtonSettings // what is known of the loss and the data
+	*param.PathSettings   // the shape of the model, the levels of the path, and the settings of the preconditioner
+
+	// l1 and l2 are the strengths of the penalties that the job sets. Unlike the path's penalty, they have a factor for
+	// each column. l2 is 0 if the search chooses a strength in its place.
+	l1 float64
+	l2 float64
+
+	folds     int  // the number of validation folds in the search for the L2 strength; 0 for no search
+	maxPasses int  // run.epochs, the most passes that the search and the final fit may take together
 	shortcut  bool // weights that are not 0 at the start are those of model.start_from
 }
 
 // New returns the method of a job that package choice has completed.
 func New(j *job.Job) *Method {
-	m := &Method{NewtonSettings: j.Run.Solver, PathSettings: j.Run.Solver.Path, l1: j.Model.L1, folds: j.Run.Parts, maxPasses: j.Run.Epochs}
-	m.shortcut = j.StartingPoint != nil
+	m := &Method{
+		NewtonSettings: j.Run.Solver,
+		PathSettings:   j.Run.Solver.Path,
+		l1:             j.Model.L1,
+		folds:          j.Run.Parts,
+		maxPasses:      j.Run.Epochs,
+		shortcut:       j.StartingPoint != nil,
+	}
 	if m.folds == 0 || m.KeepsPenalty {
 		m.l2 = j.Model.L2
 	}
 	return m
 }
 
-// Slots implements ps.Method.
+// Slots implements ps.Method. It counts the floats of a key: the slots of blocks.go, and two for each remembered step.
 func (m *Method) Slots() int { return slotHistory + 2*m.History }
 
 // Pulled returns the number of slots that workers pull. They need only the first, the trial point.
@@ -64,7 +66,7 @@ func (m *Method) Pulled() int { return 1 }
 // Server implements method.Method.
 func (m *Method) Server(param.Span) ps.Method { return m }
 
-// Check implements ps.FullBatch.
+// Check implements ps.FullBatch. A block must not be divided among ranges, or the rounding of sums would depend on them.
 func (m *Method) Check(spec ps.Spec) error {
 	if size := m.BlockKeys(); size < 1 || spec.Span.Lo%param.Key(size) != 0 {
 		return fmt.Errorf("parameters %v do not start at a multiple of %d", spec.Span, size)
@@ -79,21 +81,23 @@ func (m *Method) NewState(spec ps.Spec) ps.State {
 
 // task is what the ranges ask of the next pass.
 type task struct {
-	over    bool
+	over    bool // training has ended, so there is no next pass
 	fold    int  // the held-out validation fold, counted from 1; 0 in the final fit
 	stage   int  // how often the smoothing of the pinball loss has been narrowed
 	refresh bool // the pass also measures the moments of the columns, and the Gram matrix of the head
-	// postponed says that the Gram matrix is not measured yet. It follows from the number of passes, and is not stored.
+	// postponed says that the Gram matrix is not measured yet (see PathSettings.HeadAfter). It follows from the number
+	// of passes, so checkpoints do not store it.
 	postponed bool
 }
 
+// fields lists the task in the order in which checkpoints and messages store it.
 func (t *task) fields() record.Fields { return record.Fields{&t.over, &t.fold, &t.stage, &t.refresh} }
 
 // measuresGram reports whether the pass measures the Gram matrix of the head.
 func (t task) measuresGram() bool { return t.refresh && !t.postponed }
 
-// pushed returns the number of floats that a pass pushes per key: the gradient, and with refresh two moments.
-func (t task) pushed() int {
+// floatsPerKey returns how many floats a pass pushes for each key: the gradient, and with refresh two moments.
+func (t task) floatsPerKey() int {
 	if t.refresh {
 		return 3
 	}
@@ -102,23 +106,33 @@ func (t task) pushed() int {
 
 // passSums are the scalar results of a pass, which are sent to every range.
 type passSums struct {
-	loss, weight     float64 // the weighted loss and the total weight of the training rows
+	loss             float64 // the weighted sum of the training rows' losses
+	weight           float64 // the total weight of the training rows
 	squaredGradients float64 // the weighted sum of the training rows' squared gradients, for the first output
-	validationWeight float64
+	validationWeight float64 // the total weight of the validation rows; 0 in the final fit
 	clipped          float64 // how much the cap in pass.validate has removed from the validation losses
-	trial            [trialTerms]float64
+	// trial has the ranges' sums about the trial point, at termDistance and so on. Only worker 0 sets it, so that it
+	// counts once.
+	trial [trialTerms]float64
 
-	// These have one element per output. In a multiclass model, trainedWeights and validationLosses are sums over the
-	// rows of each class.
-	biasGradient, biasCurvature      []float64
-	trainedWeights, validationLosses []float64
+	// These have one element for each output.
+	biasGradient     []float64 // the weighted sum of the training rows' gradients
+	biasCurvature    []float64 // the weighted sum of their second derivatives
+	trainedWeights   []float64 // the total weight of the training rows; in a multiclass model, of those of the class
+	validationLosses []float64 // the weighted sum of the validation losses, divided among the classes likewise
 }
 
-func newPassSums(n int) *passSums {
-	return &passSums{biasGradient: make([]float64, n), biasCurvature: make([]float64, n),
-		trainedWeights: make([]float64, n), validationLosses: make([]float64, n)}
+// newPassSums returns zero sums for a model with so many outputs.
+func newPassSums(outputs int) *passSums {
+	return &passSums{
+		biasGradient:     make([]float64, outputs),
+		biasCurvature:    make([]float64, outputs),
+		trainedWeights:   make([]float64, outputs),
+		validationLosses: make([]float64, outputs),
+	}
 }
 
+// fields lists the sums in the order in which workers push them.
 func (p *passSums) fields() record.Fields {
 	return record.Fields{&p.loss, &p.weight, &p.squaredGradients, &p.validationWeight, &p.clipped, p.trial[:],
 		p.biasGradient, p.biasCurvature, p.trainedWeights, p.validationLosses}
@@ -138,30 +152,36 @@ func (p *passSums) validationLoss() (loss float64) {
 	return loss / max(p.validationWeight, math.SmallestNonzeroFloat32)
 }
 
-// share is one range's part of the values that all ranges need in a round. The range attaches it to its responses.
-type share struct {
-	task
+// rangeMessage is one range's part of the values that all ranges need in a round. The range attaches it to its responses
+// to pulls, and workers.readMessages adds up those of all ranges.
+type rangeMessage struct {
+	task                  // the same in all ranges
 	terms       int       // the number of sums in partialSums
 	partialSums []float64 // the sums over this range's keys, encoded by linalg.TreeSum.Append
 	entries     []float64 // values to broadcast: one range sets each, and the others leave it 0
 	gram        []float32 // the range's part of a new Gram matrix, for worker 0 alone
 }
 
-func (s share) encode() []float32 {
+// encode returns the message as words. The Gram matrix comes last, and takes the words that are left.
+func (s rangeMessage) encode() []float32 {
 	words := record.Fields{s.fields(), &s.postponed, &s.terms, new(len(s.entries)), new(len(s.partialSums)),
 		s.entries, s.partialSums}.Append(nil)
 	return append(words, s.gram...)
 }
 
-func decodeShare(words []float32) (s share, err error) {
+// decodeMessage is the inverse of encode. The Gram matrix of its result shares the memory of words.
+func decodeMessage(words []float32) (s rangeMessage, err error) {
 	var entries, sums int
 	if words, err = (record.Fields{s.fields(), &s.postponed, &s.terms, &entries, &sums}).Cut(words); err != nil {
 		return s, err
 	}
+	// A float64 takes two words.
 	if len(words)%2 != 0 || entries < 0 || s.terms < 0 || sums < s.terms || entries+sums > len(words)/2 {
 		return s, fmt.Errorf("%d words do not hold %d entries and %d terms", len(words), entries, s.terms)
 	}
 	values := linalg.FromWords(nil, words[:2*(entries+sums)])
-	s.entries, s.partialSums, s.gram = values[:entries], values[entries:], words[2*len(values):]
+	s.entries = values[:entries]
+	s.partialSums = values[entries:]
+	s.gram = words[2*len(values):]
 	return s, nil
 }

@@ -9,6 +9,9 @@ import (
 // lbfgs.Recursion, with the preconditioner between them. That works in centered coordinates (see preconditioner.go),
 // in which a gradient has the column means times its bias elements subtracted. Only the last range owns the biases, so
 // it broadcasts those elements, and every range tracks them in solver.biasElements.
+//
+// solver.Attachment calls the methods that sum or broadcast, and solver.Step hands their totals over all ranges to
+// firstLoop and secondLoop. s_i and y_i are the changes of the weights and of the gradient i steps ago.
 
 // recursionFields lists the state of these rounds, in the order in which checkpoints store it.
 func (s *solver) recursionFields() record.Fields {
@@ -25,8 +28,8 @@ func (s *solver) biasChange(i int) []float64 { return s.biasElements[(i+1)*s.Out
 // sumFirstLoop computes a block's part of the dot products that the first loop needs.
 func (s *solver) sumFirstLoop(b block, terms []float64) { s.recursion.SumProducts(b, terms) }
 
-// shareBiases writes the values of solver.biasElements to entries, if this range owns the biases.
-func (s *solver) shareBiases(entries []float64) {
+// broadcastBiases writes the values of solver.biasElements to entries, if this range owns the biases.
+func (s *solver) broadcastBiases(entries []float64) {
 	b, has := s.biases()
 	if !has {
 		return
@@ -39,12 +42,12 @@ func (s *solver) shareBiases(entries []float64) {
 }
 
 // firstLoop runs the first loop, and applies the diagonal part of the preconditioner. totals has the sums of
-// sumFirstLoop, and then the entries of shareBiases.
+// sumFirstLoop, and then the entries of broadcastBiases.
 func (s *solver) firstLoop(totals []float64) {
 	r := &s.recursion
 	r.FirstLoop(totals)
 	copy(s.biasElements, totals[len(r.Products):])
-	for i := range r.Kept() {
+	for i := range r.Kept() { // the bias elements follow what SubtractChanges does to the vector
 		linalg.AddScaled(s.workBiases(), s.biasChange(i), -r.Alpha[i])
 	}
 	s.each(func(b block) {

@@ -7,11 +7,16 @@ import (
 	"parley/internal/linalg"
 )
 
+// This file chooses the L2 strength by validation. path.advance calls search for each accepted point while a fold of the
+// rows is held out. The search tries a sequence of decreasing strengths, called levels, in each fold, and then starts
+// the final fit with the best one. Its thresholds trade passes against how well the strength is chosen.
+
 const (
-	// The search tries a sequence of decreasing L2 strengths, called levels. It leaves a level after maxLevelSteps
-	// steps, or sooner once it has settled: when one step changes the losses by less than settledShare times the change
-	// of the validation loss over the whole level.
-	settledShare, maxLevelSteps = 0.25, 12
+	// A level has settled when one step changes the losses by less than settledShare times the change of the validation
+	// loss over the whole level. Further steps would then hardly change how it compares with the previous level.
+	settledShare = 0.25
+	// maxLevelSteps ends a level that does not settle, so that it cannot use up the passes of the others.
+	maxLevelSteps = 12
 	// A fit lags behind the path, that is, it is still far from the level's optimum, if its last two steps decreased
 	// the objective by more than half of the penalty term and more than lagShare of the objective.
 	lagShare = 0.01
@@ -21,31 +26,35 @@ const (
 	// The next level is not tried if its expected improvement of the validation loss is less than littleGain of the
 	// improvement so far, or of the remaining loss if that is smaller.
 	littleGain = 0.001
-	// Levels whose summed validation losses differ by less than tieNats nats of log-likelihood count as equally good.
-	// Each level beyond PathSettings.Usual must also gain weakCost nats, because the loss of a category without
-	// positive labels keeps falling however weak the penalty gets.
-	tieNats, weakCost = 0.3, 0.25
+	// Levels whose summed validation losses differ by less than tieNats nats of log-likelihood count as equally good, and
+	// the stronger penalty wins.
+	tieNats = 0.3
+	// Each level beyond PathSettings.Usual must also gain weakCost nats, because the loss of a category without positive
+	// labels keeps falling however weak the penalty gets.
+	weakCost = 0.25
 )
 
 // search decides the next action while the L2 strength is being chosen: another step at this level, the next level, the
 // next fold, or the final fit.
 func (p *path) search(pass *passSums) action {
-	loss, before := pass.loss/pass.weight, p.validation
+	loss := pass.loss / pass.weight
+	before := p.validation
 	p.validation = pass.validationLoss()
 	if p.level > 0 && !p.stuck() && !p.underfits(pass) && !p.settled(pass, p.validation-before) {
 		return takeStep
 	}
-	p.losses[p.level] = p.validation
-	p.lossBefore, p.validationBefore = loss, p.validation
+	p.levelLosses[p.level] = p.validation
+	p.lossBefore = loss
+	p.validationBefore = p.validation
 	late := 3*p.passes > 2*p.maxPasses // the last third of the passes is reserved for the final fit
 	if !late && p.triesWeaker() {
 		p.enter(p.level + 1)
 		return takeStep
 	}
-	for level := range p.totals { // levels that this fold did not reach get the loss of its last level
-		p.totals[level] += float64(pass.validationWeight * p.losses[min(level, p.level)])
+	for level := range p.totalLosses { // levels that this fold did not reach get the loss of its last level
+		p.totalLosses[level] += float64(pass.validationWeight * p.levelLosses[min(level, p.level)])
 	}
-	p.weight += pass.validationWeight
+	p.totalWeight += pass.validationWeight
 	if !late && p.fold < p.folds {
 		p.fold++
 		p.enter(0)
@@ -64,8 +73,11 @@ func (p *path) penalty(pass *passSums) float64 { return p.strength() / 2 * pass.
 func (p *path) underfits(pass *passSums) bool {
 	// When the strength falls by a factor of √10, moving from the old optimum to the new one decreases the objective by
 	// at most (1 - 1/√10)² = 0.47 of the penalty term. A decrease above onPath thus means that the fit was catching up.
-	const generalizes, onPath = 0.4, 0.6
-	return p.steps > 0 && p.validationBefore-p.validation >= generalizes*math.Abs(p.lossBefore-pass.loss/pass.weight) &&
+	const onPath = 0.6
+	// A lower share would leave more levels after a single step, at the risk of passing the best one.
+	const generalizes = 0.4
+	return p.steps > 0 &&
+		p.validationBefore-p.validation >= generalizes*math.Abs(p.lossBefore-pass.loss/pass.weight) &&
 		(p.level <= p.Strong || p.decreases[0] <= onPath*p.penalty(pass))
 }
 
@@ -74,6 +86,7 @@ func (p *path) underfits(pass *passSums) bool {
 func (p *path) settled(pass *passSums, change float64) bool {
 	gain := p.validationBefore - p.validation
 	bound := max(settledShare*math.Abs(gain), roughShare*p.scale(p.validation))
+	// The level is worse than the previous one and still getting worse, while the fit converges.
 	overfits := gain < 0 && change > 0 && p.decreases[0] < p.decreases[1]
 	recent := p.decreases[0] + p.decreases[1]
 	if p.convergesFast() { // the earlier step has caught up with the level
@@ -91,31 +104,32 @@ func (p *path) triesWeaker() bool {
 	case p.level+1 == len(p.Strengths):
 		return false
 	// Always reach Usual, and go one level past the best one of the earlier folds.
-	case p.level < p.Usual || p.level <= lowest(p.totals):
+	case p.level < p.Usual || p.level <= bestLevel(p.totalLosses):
 		return true
 	// Usual assumes the dispersion of the null model. If the fit's is much lower, the penalty is still strong: it
 	// equals a Gaussian prior whose variance, dispersion/(Rows·strength), is below 0.01.
 	case p.Deviance > 0 && p.Rows*p.strength() > 100*p.dispersion:
 		return true
 	}
-	least := slices.Min(p.losses[1 : p.level+1])
+	least := slices.Min(p.levelLosses[1 : p.level+1])
 	if p.Thorough {
 		return p.validation-least <= steepRise*p.NullLoss
 	}
-	gain := p.losses[p.level-1] - p.validation
-	if before := p.losses[max(0, p.level-2)] - p.losses[p.level-1]; 0 < gain && gain < before {
+	gain := p.levelLosses[p.level-1] - p.validation
+	if before := p.levelLosses[max(0, p.level-2)] - p.levelLosses[p.level-1]; 0 < gain && gain < before {
 		gain *= gain / before // extrapolate the shrinking gains geometrically to the next level
 	}
-	whole := min(max(p.losses[0], p.losses[1])-least, p.scale(p.validation))
+	// whole is the improvement that the next level's is compared with: see littleGain.
+	whole := min(max(p.levelLosses[0], p.levelLosses[1])-least, p.scale(p.validation))
 	if p.Deviance == 0 {
 		whole = min(whole, p.validation)
 	}
 	return gain > littleGain*whole
 }
 
-// lowest returns the level with the lowest loss. Level 0 stands for the prior, whose biases were computed with the
+// bestLevel returns the level with the lowest loss. Level 0 stands for the prior, whose biases were computed with the
 // validation rows included. To offset that advantage, it wins only if level 1 is the best of the other levels.
-func lowest(losses []float64) int {
+func bestLevel(losses []float64) int {
 	if best := 1 + slices.Index(losses[1:], slices.Min(losses[1:])); best > 1 || losses[1] < losses[0] {
 		return best
 	}
@@ -124,12 +138,13 @@ func lowest(losses []float64) int {
 
 // endSearch starts the final fit.
 func (p *path) endSearch(pass *passSums) action {
-	p.chosen, p.fold = p.bestStrength(), 0
+	p.chosen = p.bestStrength()
+	p.fold = 0
 	// The final fit normally continues from the current weights. It restarts if they nearly interpolate the training
 	// rows (the validation loss is over 3 times the objective) or predict worse than the prior, since either is a bad
 	// start for fitting additional rows.
 	interpolates := p.Deviance == 0 && p.validation > 3*p.objective
-	if interpolates || !(p.validation+pass.clipped/pass.validationWeight <= p.losses[0]) {
+	if interpolates || !(p.validation+pass.clipped/pass.validationWeight <= p.levelLosses[0]) {
 		p.enter(1)
 		return startOver
 	}
@@ -140,26 +155,29 @@ func (p *path) endSearch(pass *passSums) action {
 // bestStrength returns the strongest L2 penalty whose validation loss ties with the lowest. If its level is a local
 // minimum, the strength is refined by a parabola through that level and its two neighbors.
 func (p *path) bestStrength() float64 {
-	if p.weight == 0 { // the folds had no validation rows
+	if p.totalWeight == 0 { // the folds had no validation rows
 		return p.Strengths[p.Usual]
 	}
-	totals := slices.Clone(p.totals)
+	totals := slices.Clone(p.totalLosses)
 	// nat is one nat of log-likelihood in the unit of totals.
-	nat := float64(p.noise(slices.Min(totals)/p.weight) * p.weight)
+	nat := float64(p.noise(slices.Min(totals)/p.totalWeight) * p.totalWeight)
 	for level := range totals {
 		totals[level] += float64(weakCost * nat * float64(max(0, level-p.Usual)))
 	}
-	best := lowest(totals)
-	for good := totals[best] + float64(tieNats*nat); best > 0 && totals[best-1] <= good && totals[best-1] >= totals[best]; {
+	best := bestLevel(totals)
+	good := totals[best] + float64(tieNats*nat) // the highest loss that ties with the lowest
+	for best > 0 && totals[best-1] <= good && totals[best-1] >= totals[best] {
 		best--
 	}
 	strength := p.Strengths[best]
-	if best == 0 || best+1 == len(totals) || p.totals[best+1] == p.totals[best] || totals[best-1] <= totals[best] {
+	if best == 0 || best+1 == len(totals) ||
+		p.totalLosses[best+1] == p.totalLosses[best] || totals[best-1] <= totals[best] {
 		return strength
 	}
 	// A parabola's slope is linear, and halfway between two points it equals that of their chord. So the minimum is
 	// where the interpolation of the two chords' slopes, over the logarithm of the strength, is 0.
 	up, down := linalg.Log(p.Strengths[best-1]/strength), linalg.Log(p.Strengths[best+1]/strength)
-	above, below := (totals[best-1]-totals[best])/up, min(0, (totals[best+1]-totals[best])/down)
+	above := (totals[best-1] - totals[best]) / up
+	below := min(0, (totals[best+1]-totals[best])/down)
 	return strength * linalg.Exp((up+float64((down-up)*(above/(above-below))))/2)
 }

@@ -14,24 +14,28 @@ import (
 
 // solver is the part of the method that runs on a parameter server, for one range. It implements ps.SparseSolver. Its
 // objective is the mean loss, plus the job's penalties, plus an L2 penalty whose strength the path sets.
+//
+// In each round, package ps sends the workers its Attachment, adds up their contributions as Sums describes them, and
+// calls Step. A pass accepts or rejects the trial point. The epoch's other rounds then compute the next direction
+// (recursion.go), or do nothing if none is needed.
 type solver struct {
 	*Method
-	vectors
-	path      *path
-	recursion lbfgs.Recursion
-	line      lbfgs.LineSearch
-	head      *headSolver // nil except on the last range, which also owns the biases
-	gramPart  []float32   // this range's part of the head's Gram matrix, in the round after a pass has measured that
+	vectors                    // the state of each key
+	path      *path            // decides the L2 strength, the rows of the next pass, and when training ends
+	recursion lbfgs.Recursion  // the scalar state of the search direction
+	line      lbfgs.LineSearch // the length of the step along that direction
+	head      *headSolver      // nil except on the last range, which also owns the biases
+	gramPart  []float32        // this range's part of the head's Gram matrix, in the round after a pass has measured that
 	// biasElements has the bias elements of the recursion's vector, and then of each y_i in the history.
 	biasElements []float64
 
-	weight    float64   // the total weight of the training rows
+	weight    float64   // the total weight of the training rows in the last pass
 	curvature []float64 // the mean second derivative of each output at the accepted point
 	age       int       // accepted points since the preconditioner was refreshed
 	recurses  bool      // whether the remaining rounds of this epoch compute a new direction
 
-	shown   optim.Progress              // the reported progress, which ps expects to change only in an epoch's last round
-	scratch trainer.BufferPool[float32] // temporary vectors of a block's size
+	reported optim.Progress              // the result of Progress; ps expects changes only in an epoch's last round
+	scratch  trainer.BufferPool[float32] // temporary vectors of a block's size
 }
 
 // newSolver returns the solver of the range that owns a span of keys, before the first pass.
@@ -56,6 +60,7 @@ func (s *solver) biases() (b block, has bool) {
 	return s.between(s.Keys-s.Outputs, s.Keys), s.span.Hi > param.Key(s.Columns)*param.Key(s.Outputs)
 }
 
+// Memory implements ps.SparseSolver. The order of its fields is part of the format of checkpoints.
 func (s *solver) Memory() record.Fields {
 	fields := record.Fields{s.path.fields(), s.recursionFields(), &s.weight, s.curvature, &s.age,
 		&s.line.StepLength, &s.line.Backtracks, &s.line.Reach, &s.recurses}
@@ -76,52 +81,59 @@ func (s *solver) awaitedGram() int {
 	return len(s.head.gram)
 }
 
+// Penalty implements ps.SparseSolver. It is the job's own L2 strength plus the path's.
 func (s *solver) Penalty() float64 { return s.l2 + s.path.strength() }
 
-func (s *solver) Progress(int64) optim.Progress { return s.shown }
+// Progress implements ps.ProgressReporter.
+func (s *solver) Progress(int64) optim.Progress { return s.reported }
 
 // task returns the instructions for the next pass. It asks to refresh the preconditioner if the pass evaluates no new
 // step, as after a change of the rows, and soon after a rejected step. Otherwise the interval grows from 2 to 8
-// accepted points, since the curvature changes less as the fit converges.
+// accepted points, since the curvature changes less as the fit converges. The intervals trade the cost of
+// measuring, which triples what a pass pushes, against the extra steps that an outdated preconditioner takes.
 func (s *solver) task() task {
 	t := s.path.task
-	volatile := s.line.Backtracks > 0 || s.Outputs > 1 && s.BoundSteps // a few rows can carry all of a class's curvature
+	// In a multiclass model, a few rows can carry all of a class's curvature, which then changes with every step.
+	volatile := s.line.Backtracks > 0 || s.Outputs > 1 && s.BoundSteps
 	stale := volatile && s.age > 0 || s.age >= min(8, 2+s.path.passes/3)
 	if s.Dense { // measuring costs several passes, and the curvature of a dense column changes slowly
 		stale = s.line.Backtracks > 0 && s.age > 1 || s.age >= min(8, 3+s.path.passes/2)
 	}
 	t.refresh = !s.line.Stepped() || stale && s.Dispersion != 0 // the squared loss has a constant curvature
 	t.postponed = s.path.passes < s.HeadAfter
-	if s.HeadAfter > 0 && !t.postponed && s.path.passes-s.line.Backtracks <= s.HeadAfter { // no pass was accepted since then
+	// Once the postponement has ended, every pass measures the Gram matrix until one of them is accepted.
+	if s.HeadAfter > 0 && !t.postponed && s.path.passes-s.line.Backtracks <= s.HeadAfter {
 		t.refresh = true
 	}
 	return t
 }
 
-// relayed returns the size of the ranges' exchange in a round: the number of sums (terms) and of broadcast values
-// (entries). See share.
-func (s *solver) relayed(round param.Round) (terms, entries int) {
+// exchangeSize returns the size of a rangeMessage in a round: the number of sums (terms) and of broadcast values
+// (entries). Attachment fills them in.
+func (s *solver) exchangeSize(round param.Round) (terms, entries int) {
 	switch phase := round % rounds; {
 	case phase == roundPass:
 		return trialTerms, 0
 	case !s.recurses:
 		return 0, 0
 	case phase == roundFirstLoop:
-		return len(s.recursion.Products), len(s.biasElements)
+		return len(s.recursion.Products), len(s.biasElements) // sumFirstLoop and broadcastBiases
 	case phase == roundSolveHead:
-		return 2, len(s.Head) * (2*s.Outputs + 1)
+		return 2, len(s.Head) * (2*s.Outputs + 1) // sumNorms and broadcastHead
 	case phase == roundApplyHead:
-		return 0, len(s.Head)*s.Outputs + 1
+		return 0, len(s.Head)*s.Outputs + 1 // headSolver.solution
 	}
-	return s.History + s.Outputs, 0
+	return s.History + s.Outputs, 0 // sumSecondLoop
 }
 
+// Sums implements ps.SparseSolver. A pass brings the sums of each key, the passSums, and at times this range's part of
+// the Gram matrix. The other rounds bring the totals of the ranges' messages.
 func (s *solver) Sums(round param.Round) ps.SumLayout {
 	if round%rounds != roundPass {
-		terms, entries := s.relayed(round)
+		terms, entries := s.exchangeSize(round)
 		return ps.SumLayout{Scalars: terms + entries + s.awaitedGram()}
 	}
-	layout := ps.SumLayout{PerKey: s.task().pushed(), Scalars: newPassSums(s.Outputs).fields().Len()}
+	layout := ps.SumLayout{PerKey: s.task().floatsPerKey(), Scalars: newPassSums(s.Outputs).fields().Len()}
 	if s.task().measuresGram() {
 		from, to := trainer.ExtraPart(packedGramSize(len(s.Head)), s.span, param.Key(s.Columns+1)*param.Key(s.Outputs))
 		layout.Scalars += to - from
@@ -129,19 +141,20 @@ func (s *solver) Sums(round param.Round) ps.SumLayout {
 	return layout
 }
 
+// Attachment implements ps.SparseSolver. It returns the encoded rangeMessage of the round that pulls version v.
 func (s *solver) Attachment(v param.Version) []float32 {
-	terms, entries := s.relayed(param.Round(v))
-	own := share{task: s.task(), terms: terms, entries: make([]float64, entries), gram: s.gramPart}
+	terms, entries := s.exchangeSize(param.Round(v))
+	own := rangeMessage{task: s.task(), terms: terms, entries: make([]float64, entries), gram: s.gramPart}
 	switch phase := v % rounds; {
 	case phase == roundPass:
 		own.partialSums = s.sum(terms, s.sumTrial)
 	case !s.recurses:
 	case phase == roundFirstLoop:
 		own.partialSums = s.sum(terms, s.sumFirstLoop)
-		s.shareBiases(own.entries)
+		s.broadcastBiases(own.entries)
 	case phase == roundSolveHead:
 		own.partialSums = s.sum(terms, s.sumNorms)
-		s.shareHead(own.entries)
+		s.broadcastHead(own.entries)
 	case phase == roundApplyHead && s.head != nil:
 		own.entries = s.head.solution
 	case phase == roundSecondLoop:
@@ -150,12 +163,14 @@ func (s *solver) Attachment(v param.Version) []float32 {
 	return own.encode()
 }
 
+// Step implements ps.SparseSolver. It evaluates a pass, or takes the totals of the messages that Attachment has made for
+// this round.
 func (s *solver) Step(round param.Round, sums, scalars []float32) {
 	if round%rounds == roundPass {
 		s.evaluate(sums, scalars)
 		return
 	}
-	end := len(scalars) - 2*s.awaitedGram()
+	end := len(scalars) - 2*s.awaitedGram() // a float64 takes two words
 	if end < len(scalars) {
 		s.head.setGram(scalars[end:])
 	}
@@ -166,7 +181,7 @@ func (s *solver) Step(round param.Round, sums, scalars []float32) {
 	case phase == roundFirstLoop:
 		s.firstLoop(totals)
 	case phase == roundSolveHead:
-		s.path.decrement = totals[1] / 2
+		s.path.decrement = totals[1] / 2 // totals has the two sums of sumNorms, and then the entries of broadcastHead
 		if s.head != nil {
 			s.head.solve(totals[0], totals[2:])
 		}
@@ -176,7 +191,7 @@ func (s *solver) Step(round param.Round, sums, scalars []float32) {
 		s.secondLoop(totals)
 	}
 	if round%rounds == rounds-1 {
-		s.shown = s.path.progress()
+		s.reported = s.path.progress()
 	}
 }
 
@@ -185,22 +200,27 @@ const (
 	termDistance = iota // the squared distance from the prior
 	termPenalty         // the value of the job's own L1 and L2 penalties
 	termSlope           // the change of the objective from the accepted point, to first order
-	trialTerms
+	trialTerms          // the number of these sums
 )
 
+// sumTrial computes a block's part of the sums that describe the trial point. slotGradient lacks the L1 penalty, so the
+// slope gets that penalty's change, which is linear within an orthant.
 func (s *solver) sumTrial(b block, terms []float64) {
 	terms[termSlope] = lbfgs.Slope(b)
 	b = b.penalized()
-	if !s.Prior && s.l1 == 0 && len(b.Factors) == 0 {
+	if !s.Prior && s.l1 == 0 && len(b.Factors) == 0 { // the usual case, in which one kernel does all
 		terms[termDistance] = linalg.SumSquares(b.Slot(slotTrial))
 		terms[termPenalty] = float64(s.l2 / 2 * terms[termDistance])
 		return
 	}
-	point, prior := b.Slot(slotPoint), b.Slot(slotPrior)
+	point := b.Slot(slotPoint)
+	prior := b.Slot(slotPrior)
 	for i, x := range b.Slot(slotTrial) {
-		f, distance, size := b.factor(i), float64(x-prior[i]), math.Abs(float64(x))
+		f := b.factor(i)
+		distance := float64(x - prior[i])
+		size := math.Abs(float64(x))
 		terms[termDistance] += float64(distance * distance)
-		if s.KeepsPenalty {
+		if s.KeepsPenalty { // the job's own penalty pulls towards 0
 			distance = float64(x)
 		}
 		terms[termPenalty] += float64(s.l2/2*f*f*distance*distance) + float64(s.l1*f*size)
@@ -210,9 +230,10 @@ func (s *solver) sumTrial(b block, terms []float64) {
 
 // evaluate takes the sums of a pass, and accepts the trial point or shortens the step.
 func (s *solver) evaluate(sums, scalars []float32) {
-	s.shown = s.path.progress() // a range that was just restored has none
+	s.reported = s.path.progress() // a range that was just restored has none
 	pass := newPassSums(s.Outputs)
 	gram, _ := pass.fields().Cut(scalars) // cannot fail, since Sums has fixed the length
+	// The initial weights become the prior. sumTrial has measured their distance from 0, so its sums are void.
 	if s.path.passes == 0 && s.Prior {
 		s.each(func(b block) { copy(b.Slot(slotPrior), b.Slot(slotTrial)) })
 		own := pass.trial[termPenalty]
@@ -225,15 +246,18 @@ func (s *solver) evaluate(sums, scalars []float32) {
 	if s.path.passes == 0 && s.folds == 0 && pass.trial[termDistance] > 0 {
 		s.path.enter(len(s.Strengths))
 		if s.shortcut {
-			s.beginAtEarlier(sums, pass)
+			s.beginAtEarlierModel(sums, pass)
 		}
 	}
 	refresh := s.task().refresh
 	s.path.passes++
 	pass.weight = max(pass.weight, math.SmallestNonzeroFloat32)
-	s.weight, s.recurses = pass.weight, false
-	s.shown.Fold, s.shown.Weight = s.path.fold, s.weight
-	change, slope := s.path.objectiveOf(pass)-s.path.objective, pass.trial[termSlope]
+	s.weight = pass.weight
+	s.recurses = false
+	s.reported.Fold = s.path.fold
+	s.reported.Weight = s.weight
+	change := s.path.objectiveOf(pass) - s.path.objective
+	slope := pass.trial[termSlope]
 	if s.line.Rejects(change, slope) {
 		if s.line.Backtrack(&s.recursion, change, slope, s.path.roundingError()) {
 			s.path.stalls++
@@ -251,8 +275,8 @@ func (s *solver) evaluate(sums, scalars []float32) {
 	s.accept(sums[:s.Keys], pass)
 }
 
-// beginAtEarlier takes the first pass of a fit that starts at the weights of model.start_from.
-func (s *solver) beginAtEarlier(sums []float32, pass *passSums) {
+// beginAtEarlierModel takes the first pass of a fit that starts at the weights of model.start_from.
+func (s *solver) beginAtEarlierModel(sums []float32, pass *passSums) {
 	// Tolerances are relative to the gain. Counting it from the null model ends the fit as near to the optimum as one
 	// from scratch. The losses of counts have an unknown offset, so these fits keep the stricter tolerance.
 	if s.Deviance == 0 && pass.weight > 0 {
@@ -268,14 +292,15 @@ func (s *solver) beginAtEarlier(sums []float32, pass *passSums) {
 		b = b.penalized()
 		weights := b.Slot(slotTrial)
 		for i, squares := range sums[2*s.Keys:][b.lo:b.hi] {
-			if squares == 0 {
+			if squares == 0 { // the column's curvature-weighted sum of squares
 				weights[i] = 0
 			}
 		}
 	})
 }
 
-// accept makes the trial point the accepted one, and lets the path decide what follows.
+// accept makes the trial point the accepted one, and lets the path decide what follows. sums has the gradient of the
+// summed loss for each key.
 func (s *solver) accept(sums []float32, pass *passSums) {
 	stepped := s.line.Stepped()
 	before := s.path.strength()
@@ -305,7 +330,8 @@ func (s *solver) accept(sums []float32, pass *passSums) {
 // addPenalty adds the gradients of the two L2 penalties at the trial point to a slot. l2 is the job's own, which has a
 // factor per column, and strength is the path's, which is uniform.
 func (s *solver) addPenalty(b block, slot int, l2, strength float64) {
-	dst, prior := b.Slot(slot), b.Slot(slotPrior)
+	dst := b.Slot(slot)
+	prior := b.Slot(slotPrior)
 	if !s.Prior && len(b.Factors) == 0 {
 		linalg.Axpy(dst, dst, b.Slot(slotTrial), float32(l2+strength))
 		return

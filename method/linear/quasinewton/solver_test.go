@@ -105,7 +105,7 @@ func (f *fit) start() {
 
 // step runs a round, unless the solver has ended. It reports whether it has.
 func (f *fit) step(round param.Round) (over bool) {
-	check(f.t, f.addShares(func(id param.RangeID) []float32 { return f.solvers[id].Attachment(param.Version(round)) }))
+	check(f.t, f.readMessages(func(id param.RangeID) []float32 { return f.solvers[id].Attachment(param.Version(round)) }))
 	switch {
 	case round%rounds != roundPass:
 		for _, s := range f.solvers {
@@ -286,9 +286,9 @@ func TestSameBitsWithOtherRangesAndRestoresInEveryRound(t *testing.T) {
 }
 
 func TestMalformedSharesAreRejected(t *testing.T) {
-	words := share{terms: 2, partialSums: []float64{0, 0, 1, 2}, entries: []float64{3}}.encode()
+	words := rangeMessage{terms: 2, partialSums: []float64{0, 0, 1, 2}, entries: []float64{3}}.encode()
 	for _, n := range []int{0, 5, 12, 14, len(words) - 1} {
-		if _, err := decodeShare(words[:n]); err == nil {
+		if _, err := decodeMessage(words[:n]); err == nil {
 			t.Errorf("%d of %d words are accepted", n, len(words))
 		}
 	}
@@ -305,7 +305,7 @@ func TestGramSurvivesSnapshots(t *testing.T) {
 		restored := f.method.NewState(spec)
 		snapshot.Offsets = nil // all keys
 		check(t, restored.Load(snapshot))
-		got, err := decodeShare(restored.Attachment(0, false)[0])
+		got, err := decodeMessage(restored.Attachment(0, false)[0])
 		check(t, err)
 		gram = append(gram, got.gram...)
 	}

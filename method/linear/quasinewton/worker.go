@@ -8,6 +8,10 @@ import (
 	"parley/trainer"
 )
 
+// This file is the trainer's half of the method. In each round, trainer.Host calls Keys, pulls from all ranges, calls
+// Read, and then Contribute for each worker. In the first round of an epoch, the workers pass over their rows (pass.go).
+// In the others, worker 0 only pushes the totals of the ranges' messages back to them.
+
 // model is a linear model with any number of outputs.
 type model interface {
 	// DeriveAll computes each row's loss and the diagonal of its Hessian with respect to the margins, and overwrites
@@ -15,16 +19,18 @@ type model interface {
 	DeriveAll(losses, margins, diagonals []float64, labels []float32)
 }
 
-// workers is the trainer's side of the method, shared by all workers on one trainer.
+// workers implements trainer.FullBatch for all workers on one trainer. Keys and Read change it, and the concurrent calls
+// of Contribute only read it.
 type workers struct {
-	*trainer.SparseWorkers
-	method *Method
-	model  model
+	*trainer.SparseWorkers         // loads the rows, and knows which columns they use
+	method                 *Method // the job's settings
+	model                  model   // computes the losses and their derivatives
 
-	task    task
-	passes  bool      // whether this round is a pass over the rows (roundPass)
+	// The rest describes the current round.
+	task    task      // what the ranges ask of the pass
+	inPass  bool      // whether this round is a pass over the rows (roundPass)
 	weights []float32 // the trial weights of the columns that this trainer's rows use, and then the biases
-	totals  []float64 // the sum of all ranges' shares, which worker 0 pushes back to them
+	totals  []float64 // the sum of all ranges' messages, which worker 0 pushes back to them
 	gram    []float32 // a new Gram matrix of the head, which worker 0 pushes to the last range; usually empty
 }
 
@@ -32,41 +38,46 @@ type workers struct {
 func (m *Method) Worker(h *trainer.Host) trainer.FullBatch {
 	w := &workers{SparseWorkers: trainer.NewSparseWorkers(h, !m.AllKeys), method: m}
 	w.model = w.Model.(model)
-	if m.Outputs <= maxCodedOutputs || m.Dense && m.allowsMatrix() {
+	if m.Outputs <= maxCodedOutputs || m.Dense && m.allowsMatrix() { // the cases for which fields.go has kernels
 		w.UseBlocks()
 	}
 	return w
 }
 
+// Keys implements trainer.FullBatch. Only a pass pulls and pushes parameters.
 func (w *workers) Keys(round param.Round) *trainer.ColumnPartition {
-	w.passes = round%rounds == roundPass
-	return w.Partition(w.passes)
+	w.inPass = round%rounds == roundPass
+	return w.Partition(w.inPass)
 }
 
+// Read implements trainer.FullBatch. It reads the ranges' messages and, before a pass, the trial weights.
 func (w *workers) Read(front *trainer.Worker) (over bool, err error) {
-	if err := w.addShares(front.Attachment); err != nil || !w.passes {
+	if err := w.readMessages(front.Attachment); err != nil || !w.inPass {
 		return false, err
 	}
 	w.weights = front.State()
-	w.Plan.Scaling.AddOffsets(w.weights)
+	w.Plan.Scaling.AddOffsets(w.weights) // the ranges store the biases relative to the null model
 	if first := w.method.Smoothing; first > 0 {
 		w.model.(trainer.Smoother).Smooth(param.SmoothingAt(first, w.task.stage))
 	}
 	return w.task.over, nil
 }
 
-// addShares decodes the ranges' attachments, and sets the task and the totals.
-func (w *workers) addShares(attachment func(param.RangeID) []float32) error {
+// readMessages decodes the ranges' attachments, and sets the task, the totals and the Gram matrix. Only one range sets
+// each entry, so adding them up collects them.
+func (w *workers) readMessages(attachment func(param.RangeID) []float32) error {
 	var tree *linalg.TreeSum
 	var entries []float64
 	w.gram = w.gram[:0]
 	for id := range w.Plan.Ranges {
-		s, err := decodeShare(attachment(param.RangeID(id)))
+		s, err := decodeMessage(attachment(param.RangeID(id)))
 		if err != nil {
 			return param.Errorf(param.Invalid, "range %d: %w", id, err)
 		}
 		if id == 0 {
-			w.task, tree, entries = s.task, linalg.NewTreeSum(s.terms), make([]float64, len(s.entries))
+			w.task = s.task
+			tree = linalg.NewTreeSum(s.terms)
+			entries = make([]float64, len(s.entries))
 		}
 		if s.task != w.task || len(s.entries) != len(entries) || tree.Merge(s.partialSums) != nil {
 			return param.Errorf(param.Invalid, "range %d: its solver state differs from that of range 0", id)
@@ -81,9 +92,11 @@ func (w *workers) addShares(attachment func(param.RangeID) []float32) error {
 	return nil
 }
 
+// Contribute implements trainer.FullBatch. It runs a worker's pass, or relays the totals.
 func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error) {
-	if !w.passes {
-		c, last := w.Relay(w.totals), len(w.Plan.Ranges)-1
+	if !w.inPass {
+		c := w.Relay(w.totals)
+		last := len(w.Plan.Ranges) - 1
 		c.Parts[last] = append(c.Parts[last], w.gram...)
 		return c, nil
 	}
