@@ -34,8 +34,8 @@ func (m *Method) Fit(result []float64) (*inference.FittedGLM, error) {
 	return f, s.covariances(f, parameters)
 }
 
-// combination returns the function for inference.Fit.Combination, which regresses a column on the columns of the
-// estimated parameters.
+// combination returns the function for inference.FittedGLM.Combination, which regresses a column on the columns of
+// the estimated parameters.
 func (s *solver) combination(parameters []int) func(column int) []float64 {
 	factor := sync.OnceValue(func() linalg.Triangle {
 		t := s.matrices[hessian].pick(parameters)

@@ -120,7 +120,7 @@ func (m murmurSteps) finish(h reg.VecVirtual) reg.VecVirtual {
 	return fold(m.op(m.VPMULLD, fold(m.op(m.VPMULLD, fold(h, 16), m.f1), 13), m.f2), 16)
 }
 
-// shortCells writes the common cases of feature.parseShort for 4 cells at a time.
+// shortCells writes the common cases of feature.NumericCells.parseShort for 4 cells at a time.
 func shortCells(ctx *build.Context) {
 	k := beginCells(ctx, "parseShortAVX2", "states *byte, values *float64",
 		"parseShortAVX2 looks at a multiple of 4 cells. Of those whose state is unparsed, and that have up to 8 bytes, it makes integers present, and hexadecimal names wrong. It overwrites all values.")
