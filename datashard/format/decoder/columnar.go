@@ -248,8 +248,11 @@ func (d *Decoder) openDocuments(ctx context.Context, id plan.SplitID) (*rowindex
 func ParquetParts(ctx context.Context, f *rawfile.File, policy *columnuse.Policy, wanted int,
 	mayCutGroups bool) (parts int, byRows bool) {
 	c, err := columnar.OpenPart(f.Random(), f.Size, f.Path)
+	if err != nil {
+		return 1, false
+	}
 	defer c.Close() // read only
-	if err != nil || policy.HasSparseRows(c) || policy.HasWideStrings(ctx, c) {
+	if policy.HasSparseRows(c) || policy.HasWideStrings(ctx, c) {
 		return 1, false
 	}
 	// Under older rules, the hash of a long integer depends on the rows that are read with it.

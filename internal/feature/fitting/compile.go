@@ -128,7 +128,7 @@ func (c *planCompiler) quality() {
 		case len(ends) != 2 || !(ends[0] <= ends[1]) || !linalg.FiniteScalar(ends[0]) || !linalg.FiniteScalar(ends[1]):
 			c.Fault(path, "must be the allowed minimum and maximum, such as [0, 100]")
 		default:
-			c.plan.config.Ranges = append(c.plan.config.Ranges, feature.RangeRule{name, ends[0], ends[1]})
+			c.plan.config.Ranges = append(c.plan.config.Ranges, feature.RangeRule{Column: name, Least: ends[0], Most: ends[1]})
 		}
 	}
 	if q.Unique != "" && c.Has("data.quality.unique", q.Unique) {

@@ -14,7 +14,7 @@ import (
 func (c *planCompiler) addVector(name string, whole bool) []string {
 	elements := c.Index.Elements(name)
 	if elements != nil {
-		c.plan.config.Vectors = with(c.plan.config.Vectors, name, feature.VectorRule{len(elements), whole})
+		c.plan.config.Vectors = with(c.plan.config.Vectors, name, feature.VectorRule{Length: len(elements), Whole: whole})
 	}
 	return elements
 }
