@@ -3,6 +3,11 @@ package coordserver
 // This file keeps ended jobs small in memory, since a coordinator retains thousands of them. Once a job's end is on
 // disk, Server.tick has its record archived: it keeps only what the list of jobs shows. A call that asks for more gets
 // it from the job's directory, through withDetailsLocked.
+//
+// A record has three views of its job's events. The log (events) is what events.jsonl holds. The digest summarizes them
+// as curves and groups, and recent has the last few for the status. Notices are messages about the delivery, which come
+// after the job's end and so are not in the log. The delivery is the copying of the job's results to its output
+// (deliver.go).
 
 import (
 	"cmp"
@@ -37,6 +42,8 @@ func (jd *jobDriver) archiveEndedLocked(now time.Time) {
 		if !jd.jobs.has(r) {
 			return true
 		}
+		// The outcome has been handed to the store, no change waits for a write or is being written, and no attempt at
+		// delivery is being waited for.
 		ready := r.written.outcome && !r.dirty && r.writesInFlight == 0 &&
 			!r.delivery.pending() && now.Sub(r.ended) >= archiveAfter
 		if ready {
@@ -49,8 +56,9 @@ func (jd *jobDriver) archiveEndedLocked(now time.Time) {
 // archive drops from the record what can be read from the job's directory. The machine's state is shrunk only if no
 // delivery is outstanding, since a change of the delivery would write state.json again.
 func (r *jobRecord) archive() {
-	// The digest and the recent events can be rebuilt from the log, except the notices. That is not so if the log may
-	// have had no room for some events.
+	// The digest and the recent events can be rebuilt from the log, except the notices, which are the last r.notices of
+	// the recent ones. That is not so if the log may have dropped events: that of a stream job, or one that has reached
+	// keepEvents.
 	if !r.job.IsStream() && len(r.events) < keepEvents {
 		r.digest = nil
 		r.recent = r.recent[len(r.recent)-min(len(r.recent), r.notices):]
@@ -68,6 +76,8 @@ func (r *jobRecord) archive() {
 	r.written.state = nil
 	r.written.events = 0
 	state := r.machine.State()
+	// With Stays, the results remain on the cluster and are never delivered. Slices, Lanes and Stalls are the job's
+	// timeline. Of its timing, the list of jobs needs only the utilization of the nodes.
 	if d := r.delivery; d == nil || d.Done || d.Stays {
 		state.Slices = nil
 		state.Lanes = coordinator.Lanes{}
@@ -98,6 +108,7 @@ func (s *Server) withDetailsLocked(r *jobRecord) (*jobRecord, error) {
 			"job %s has ended, and its files in %s are gone or damaged: %v", r.id, dir, err)
 	}
 	full.delivery = r.delivery
+	// An archived job is completely stored, so watchers may see all of it.
 	full.committed = committedState{events: len(full.events), over: true}
 	if r.digest != nil {
 		full.digest = r.digest
@@ -108,7 +119,8 @@ func (s *Server) withDetailsLocked(r *jobRecord) (*jobRecord, error) {
 	return full, nil
 }
 
-// recentOf returns the last events of a log that are not routine, without their quarantined rows.
+// recentOf returns the last statusEvents events of a log, without those of epochs, which would crowd out the others. It
+// strips the lists of quarantined rows, which may be long.
 func recentOf(events [][]byte) (recent [][]byte) {
 	for _, line := range slices.Backward(events) {
 		var e artifact.Event

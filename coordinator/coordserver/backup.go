@@ -2,6 +2,10 @@ package coordserver
 
 // This file streams the files of the job store: for a user's backup (Backup), and for the snapshot that brings another
 // member of a Raft group up to date (Stored). Each message has a piece of one file, under the name JOB/FILE.
+//
+// The store has a directory for each job, with its state, its events, and either its outcome or, while it runs, the
+// manifests that describe its training and test data. Large dictionaries, such as lists of categories, are not in the
+// manifests. They lie beside them in parts, which are files named by their hash (dictionaries.go).
 
 import (
 	"errors"
@@ -50,8 +54,9 @@ func (s *Server) Backup(_ *parleyv1.BackupRequest, stream grpc.ServerStreamingSe
 	return nil
 }
 
-// DoneJob reports whether a file of Backup is the outcome of a job that has trained a model, and returns that job
-// and the address of the node that has written its model.
+// DoneJob reports whether a file of Backup is the outcome of a job that has trained a model, and returns that job and
+// the address of the node that has written its model. An outcome with a fault is that of a job that has failed or was
+// stopped. One with Task is that of a scoring job, which has no model.
 func DoneJob(name string, data []byte) (id, modelAt string, done bool) {
 	id, file, _ := strings.Cut(name, "/")
 	o := &parleyv1.Outcome{}
@@ -59,7 +64,8 @@ func DoneJob(name string, data []byte) (id, modelAt string, done bool) {
 	return id, o.GetModel(), done
 }
 
-// filesOf reads the files of a job. There are none if it has been removed.
+// filesOf reads the files of a job, other than the parts of its dictionaries. There are none if it has been removed. It
+// holds off the storeWriter meanwhile, so that the files belong together.
 func (st *jobStore) filesOf(id param.JobID) (map[string][]byte, error) {
 	st.writing.Lock()
 	defer st.writing.Unlock()
@@ -100,8 +106,9 @@ func (s *Server) Stored(send func(*parleyv1.FetchReply) error) error {
 	return nil
 }
 
-// readJobDir reads the files of a job, including those whose pieces are still arriving, but not the parts of its
-// dictionaries. It starts over if a file vanishes meanwhile, and returns nil if the directory is gone.
+// readJobDir reads the files of a job, but not the parts of its dictionaries. A large file is written in several Raft
+// entries, whose pieces collect in a file that ends in .part. Such files are included, since the receiver will get only
+// the remaining pieces. It starts over if a file vanishes meanwhile, and returns nil if the directory is gone.
 func readJobDir(dir string) (map[string][]byte, error) {
 	for {
 		entries, err := os.ReadDir(dir)

@@ -3,6 +3,10 @@ package coordserver
 // This file writes to the job store. The storeWriter passes each StoreChange to jobStore.commit. A single coordinator
 // applies it directly. In a Raft group it becomes a log entry, as JSON, and package node/rafthost calls ApplyEntry with
 // it on every coordinator, the leader included.
+//
+// A job's directory has state.json, the event log (eventsFile), the manifests of its training and test data (trainFile
+// and testFile), and files with the parts of its large dictionaries. The outcome (outcomeFile) is written when the job
+// ends. The roster is the list of the cluster's current and lost nodes, in one file beside the directory of jobs.
 
 import (
 	"encoding/json"
@@ -38,7 +42,7 @@ const BrokenSuffix = ".broken"
 // FileWrite writes a file in a job's directory, or a piece of one.
 type FileWrite struct {
 	Name string `json:"name"`           // the file's name in the job's directory
-	At   int64  `json:"at,omitempty"`   // the offset of the piece, at which the file is truncated
+	At   int64  `json:"at,omitempty"`   // the offset in bytes of the piece or events; the file is cut there
 	More bool   `json:"more,omitempty"` // more pieces follow
 	Of   string `json:"of,omitempty"`   // the checksum of the whole file if this is a piece, else ""
 	Data []byte `json:"data"`           // the whole file, the piece, or the new events
@@ -167,7 +171,8 @@ func ApplyEntry(dir string, entry []byte) (c StoreChange, err error) {
 	return c, diskspace.Retry(dir, func() error { return c.Apply(dir) })
 }
 
-// commit persists a change, through the Raft group if there is one. The function commit is unused without a group.
+// commit persists a change, through the Raft group if there is one. The function commit is unused without a group. On a
+// full disk, diskspace.Retry has caches give way and writes again.
 func (st *jobStore) commit(c StoreChange, commit CommitFunc) error {
 	for _, piece := range c.split(pieceBytes) {
 		if !st.replicated() {

@@ -28,6 +28,8 @@ func (c *pausableClock) at(now time.Time) time.Time {
 	}
 	c.last = now
 	now = now.Add(-c.paused)
+	// Agents stay connected through a shorter pause. After one of protocol.OrphanAge, which is 2 minutes, they have
+	// dropped their work, so there is nothing to take over and their sessions end as failures.
 	if wasPaused && gap > safeSilence && gap < protocol.OrphanAge {
 		c.resumedAt = now
 	}
@@ -47,7 +49,8 @@ const (
 	reconnectWindow = 2 * time.Second
 )
 
-// justResumed reports whether a pause of the coordinator may explain the end of a session.
+// justResumed reports whether a pause of the coordinator may explain the end of a session. If so,
+// membership.endSessionLocked has all nodes register again, and counts none as lost. now is by this clock.
 func (c *pausableClock) justResumed(now time.Time) bool {
 	return !c.resumedAt.IsZero() && now.Sub(c.resumedAt) < reconnectWindow
 }

@@ -3,6 +3,14 @@ package coordserver
 // This file converts the messages of agents from protocol buffers to the responses that a coordinator.Machine takes.
 // Server.handle calls decode and decodeHeartbeat before it takes the lock. A fault that a node reports becomes the Err
 // of its response. An error of these functions instead means that the message is malformed, and ends the session.
+//
+// Most conversions copy fields, whose meanings coordinator/response.go gives. A message is named for what the node has
+// done, and its response for the order: Yielded answers the order to hand a range over to another server, Copied the
+// order to replicate one, and Snapped the order to write a server's parts of a checkpoint. Durations arrive in
+// nanoseconds.
+//
+// A manifest of data (plan.Manifest) describes a dataset's files, rows and columns, and travels packed, as compressed
+// JSON. A unit is a piece of work that a trainer does at once, usually a fixed group of shards to fit or to evaluate.
 
 import (
 	"encoding/json"
@@ -77,6 +85,7 @@ func decode(m *parleyv1.AgentMessage) (response coordinator.Response, err error)
 			Terms:           x.GetTerms(),
 			Err:             rpc.FromFault(x.GetFault()),
 		}
+		// With run.publish, this answers the order to compare the model with the current version of its output.
 		if text := x.GetComparison(); len(text) > 0 {
 			err = json.Unmarshal(text, &r.Comparison)
 		}
@@ -144,6 +153,7 @@ func decodeHeartbeat(h *parleyv1.Heartbeat) map[param.JobID]coordinator.NodeProg
 		p.Computing = true
 		byJob[param.JobID(job)] = p
 	}
+	// This is the share of a job's parameters, from 0 to 1, that the node has written to the model.
 	for job, share := range h.GetSaved() {
 		p := byJob[param.JobID(job)]
 		p.Saved = share
@@ -169,7 +179,8 @@ func decodeWorker(w *parleyv1.WorkerStatus) coordinator.WorkerStatus {
 	}
 }
 
-// decodeRange converts the status of a range on a server.
+// decodeRange converts the status of a range on a server. A tally has the range's totals of rows and loss up to the end
+// of an epoch. The message has the tallies from number FirstTally on.
 func decodeRange(r *parleyv1.RangeStatus) coordinator.RangeStatus {
 	s := coordinator.RangeStatus{
 		Range:      param.RangeID(r.GetRange()),
@@ -194,7 +205,8 @@ func decodeRange(r *parleyv1.RangeStatus) coordinator.RangeStatus {
 	return s
 }
 
-// decodeScanned converts the result of a scan, and unpacks its manifests.
+// decodeScanned converts the result of a scan, and unpacks its manifests. With Listed they only list the files, which
+// are still to be scanned. Fit says that the phase fitting must follow.
 func decodeScanned(m *parleyv1.Scanned) (p coordinator.ScanResponse, err error) {
 	if p.Err = rpc.FromFault(m.GetFault()); p.Err != nil {
 		return p, nil
@@ -212,8 +224,8 @@ func decodeScanned(m *parleyv1.Scanned) (p coordinator.ScanResponse, err error) 
 	return p, nil
 }
 
-// decodeProbed converts what a server has found at the checkpoint location, with the checkpointExtra of each
-// checkpoint.
+// decodeProbed converts the checkpoints that a server has found at the checkpoint location. Each may have a
+// checkpointExtra, in which a coordinator has noted what it needs to resume the job, such as the validation scores.
 func decodeProbed(m *parleyv1.Probed) coordinator.ProbeStorageResponse {
 	p := coordinator.ProbeStorageResponse{Damaged: m.GetDamaged(), Err: rpc.FromFault(m.GetFault())}
 	_ = json.Unmarshal(m.GetVersions(), &p.Versions) // only a stream job has any
@@ -272,7 +284,10 @@ func decodeFitted(m *parleyv1.Fitted) (coordinator.FitResponse, error) {
 	if f.Err != nil {
 		return f, nil
 	}
+	// Large statistics lie in a mapped file, which lasts only while its Region is reachable. For others this is nil.
 	f.Memory = scratch.RegionOf(f.Fit)
+	// The trainer may have merged the statistics of further units into this result. Bad has the quarantined rows of
+	// all.
 	f.Merged = buffer.Map(m.GetMerged(), rpc.FromUnit)
 	return f, rpc.Unpack(m.GetBad(), &f.Bad)
 }

@@ -3,6 +3,9 @@ package coordserver
 // This file sees to it that the results of an ended job reach its output directory, and says in the job's status
 // whether they have. Server.tick calls deliverLocked, a node's response goes to deliveredLocked, and a client that
 // writes the results itself calls Copying.
+//
+// The results are the model and the documents about the job. A job is over when it is done, has failed or was stopped.
+// The output is a path as the submitting client sees it, so it may be a directory that no node can reach.
 
 import (
 	"cmp"
@@ -19,9 +22,9 @@ import (
 )
 
 // resultDelivery tracks who writes a job's results to its output. There are three cases. With Client, the submitting
-// command does. With Stays, nobody does. Otherwise the job is detached, and its client has left a claim file in the
-// output. The nodes are then asked in turn, and one that finds the claim, which proves that it sees the same directory,
-// writes the results. If none succeeds, all are asked again after a backoff.
+// command does. With Stays, nobody does. Otherwise the job is detached: its client has exited, and left a claim file in
+// the output. The nodes are then asked in turn, and one that finds the claim, which proves that it sees the same
+// directory, writes the results. An attempt asks each node once. If none succeeds, the next begins after a backoff.
 //
 // The exported fields are stored in state.json.
 type resultDelivery struct {
@@ -65,7 +68,7 @@ func deliveryOf(r *parleyv1.SubmitRequest, j *job.Job) *resultDelivery {
 	switch {
 	case r.GetCopies():
 		return &resultDelivery{Client: true}
-	case r.GetStays() && j.Task == nil && !j.IsStream(): // these write to their output as they run
+	case r.GetStays() && j.Task == nil && !j.IsStream(): // scoring and stream jobs write their output as they run
 		return &resultDelivery{Stays: true}
 	case c == nil:
 		return nil
@@ -97,6 +100,8 @@ func (jd *jobDriver) deliverLocked(now time.Time, r *jobRecord) {
 				"the command that submitted the job has not confirmed that the results are in "+r.job.Output)
 		}
 	}
+	// Without a claim file there is nothing to ask the nodes. A node that has been asked is awaited while its session
+	// lasts.
 	if d.File == "" || d.node != nil && jd.nodes.has(d.node) {
 		return
 	}
@@ -224,7 +229,8 @@ func (d *resultDelivery) pending() bool {
 }
 
 // describe completes the status of a job that is over. The job is shown as done only when its results are in the
-// output, or when the status can say why they are not. d may be nil.
+// output, or when the status can say why they are not. d may be nil. Until then it appears to be in the phase saving.
+// In a status, Owner is whoever the job waits for, and Why says what for.
 func (d *resultDelivery) describe(m *parleyv1.JobStatus, output string) {
 	m.Delivering = d.pending()
 	fetch := fmt.Sprintf(": parley job fetch %s DIR copies the results", m.GetJob())

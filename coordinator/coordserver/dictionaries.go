@@ -4,6 +4,11 @@ package coordserver
 // packed manifests, which only name their parts, so trainers fetch the parts with GetDictionary. The storeWriter writes
 // each part to a file in the job's directory, where it stays until the job ends. So it survives whatever the manifests
 // do: a restart, a Raft failover, and a backup.
+//
+// A manifest (plan.Manifest) describes a dataset, and is packed, as compressed JSON, for orders and for the store. It
+// has the fitted transform, which turns raw rows into features. The dictionaries are the transform's long lists of
+// categories and ids (Lists), and the transform's own JSON if that is large (TransformParts). A part is an immutable
+// share of those bytes, named by its SHA-256.
 
 import (
 	"context"
@@ -38,7 +43,7 @@ func isPartFile(name string) bool {
 }
 
 // GetDictionary gives a trainer a piece of a part of a job's dictionaries. The request names the part by its hash, and
-// must have the job's secret.
+// must have the job's secret. The piece begins at the request's offset From.
 func (s *Server) GetDictionary(ctx context.Context, m *parleyv1.GetRowsRequest) (_ *parleyv1.GetRowsReply, err error) {
 	s.awaitRecovery(ctx)
 	id := param.JobID(m.GetJob())
@@ -58,7 +63,8 @@ func (s *Server) GetDictionary(ctx context.Context, m *parleyv1.GetRowsRequest) 
 	return nil, param.Errorf(param.NotOwner, "job %s has no such dictionary on this coordinator", id)
 }
 
-// currentManifests returns the manifests of a running job's latest orders, or nil if it has none or the pass is wrong.
+// currentManifests returns the manifests of a job's latest orders. It returns nil if the job is unknown or over, or if
+// pass is not its secret.
 func (s *Server) currentManifests(id param.JobID, pass string) *packedManifests {
 	s.mu.Lock()
 	defer s.mu.Unlock()

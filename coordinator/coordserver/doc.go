@@ -6,6 +6,10 @@
 // (service Control). Clients submit, watch and stop jobs (service Jobs). Package node/rafthost connects it to the Raft
 // group, through Server.Lead, Server.Stored and ApplyEntry.
 //
+// A session is the stream between one node and the coordinator, and its lease is how long the node may be silent before
+// it counts as failed. A manifest describes a job's dataset, with its dictionaries of categories and words. It can be
+// large, so orders carry it packed, as compressed JSON.
+//
 // # The path of a message
 //
 // A node's response arrives in Server.receive, which decodes it and steps the job's machine. The jobDriver then takes
@@ -19,11 +23,12 @@
 //
 //   - server.go creates the parts of a Server, and runs the tick. environment.go has what the parts share, and
 //     clock.go their clock.
-//   - jobs.go has the calls that change jobs. status.go and summary.go describe jobs and nodes. uploads.go and plans.go
-//     tell others what jobs still need on disk.
+//   - jobs.go has the calls that change jobs. status.go and summary.go describe jobs and nodes.
+//   - uploads.go tells the nodes which uploaded files jobs still need, so that these are not evicted. plans.go gives
+//     the coordinator's own node the plans of the running jobs, so that it keeps room on its disk for their models.
 //   - leader.go follows the leadership of a Raft group.
 //
-// Nodes (membership and linkWatcher):
+// Nodes (membership decides which nodes are members, and linkWatcher when the jobs may use them):
 //
 //   - session.go serves a node's stream, receive.go handles its messages, and sessiontable.go holds the sessions.
 //   - membership.go opens, drains and ends sessions, and roster.go remembers the nodes that were lost.
@@ -40,9 +45,10 @@
 //     packed.go caches their large fields, and dictionaries.go serves and stores the parts of large dictionaries.
 //   - sharing.go requeues jobs that lack memory, and suspects.go finds jobs that kill nodes. memory.go stops a job
 //     that fills the coordinator's own memory.
-//   - deliver.go sees to it that the results of an ended job reach its output.
+//   - deliver.go has a node copy an ended job's model and report to its output directory, or waits for the client to
+//     do so.
 //
-// Storage (storeWriter, jobStore and retention):
+// Storage (jobStore is the directory, storeWriter writes to it, and retention removes ended jobs):
 //
 //   - writer.go persists changes. store.go defines the files of a job, and change.go writes them.
 //   - recovery.go loads them after a restart or an election, and backup.go streams them to others.
@@ -50,10 +56,13 @@
 //
 // # Concurrency
 //
-// A Server is safe for concurrent use. One lock, environment.mu, guards all sessions, records and machines. A method
-// whose name ends in Locked must be called with it held, and so must the methods of jobRecord, jobTable and
-// sessionTable, unless the record is still private to its caller. No file or network I/O happens under the lock, and
-// no work that may outlast a lease, such as packing a manifest. Messages to a node go into an unbounded queue, so sending
-// never blocks. storeWriter.flushing is taken before the other two locks, and jobStore.writing is never held together
-// with environment.mu.
+// A Server is safe for concurrent use. Its main lock, environment.mu, is "the lock" in all comments, and guards all
+// sessions, records and machines. A method whose name ends in Locked must be called with it held, and so must the
+// methods of jobRecord, jobTable and sessionTable, unless the record is still private to its caller. No file or network
+// I/O happens under the lock, and no work that may outlast a lease, such as packing a manifest. Messages to a node go
+// into an unbounded queue, so sending never blocks. The queue is closed when the node's session ends.
+//
+// Two more locks concern only the store. storeWriter.flushing lets one batch of changes be written at a time, and is
+// taken before either of the others. jobStore.writing keeps a backup from reading a job's files while they are written,
+// and is never held together with environment.mu.
 package coordserver

@@ -1,5 +1,10 @@
 package coordserver
 
+// This file steps the machines of jobs, and acts on their output. A machine has three kinds of output: orders for
+// nodes, events for the job's log, and background tasks, which are computations too slow to run under the Server's
+// lock. A jobRecord holds a machine and all else that is known of its job. The record is dirty while it may have
+// changes that are not stored, and over once the job has ended and has its outcome.
+
 import (
 	"slices"
 
@@ -67,15 +72,20 @@ func (jd *jobDriver) dispatchLocked(r *jobRecord) {
 // takeOutputLocked is dispatchLocked without the guard against panics. It records the events, sends or holds back the
 // orders, finishes a job that has ended, and starts the background tasks.
 func (jd *jobDriver) takeOutputLocked(r *jobRecord) {
+	// A job that has just failed for lack of memory may return to the queue with a new machine, and then does not end.
 	if shortage := r.machine.Shortage(); shortage != nil && !r.over {
 		jd.retryShortageLocked(r, shortage)
 	}
 	orders, events := r.machine.TakeOutput()
 	r.appendEvents(events)
+	// With data.refit a job trains twice: with a holdout, and then on all rows. When the first fit ends, its plan is
+	// gone, so the orders that still wait for a write are canceled.
 	if slices.ContainsFunc(orders, coordinator.Order.EndsFirstFit) {
-		r.blankOrders() // they belong to the plan of the first fit, which is gone
+		r.blankOrders()
 	}
 	r.orders = append(r.orders, orders...)
+	// Orders that the next coordinator would have to know of stay in r.orders, until the storeWriter has stored the
+	// state.
 	if !jd.mustPersistFirstLocked(r) {
 		jd.releaseOrdersLocked(r, len(r.orders))
 	}
@@ -87,7 +97,8 @@ func (jd *jobDriver) takeOutputLocked(r *jobRecord) {
 		jd.noteEndLocked(r)
 		jd.startQueuedLocked(jd.nowLocked())
 	}
-	// Packing ahead must not compete with the phase preparing, in which the nodes wait for the coordinator.
+	// packDue says that the job has new manifests, from which the model's files can be prepared ahead of saving. That
+	// must not compete with the phase preparing, in which the nodes wait for the coordinator.
 	if r.packDue && !r.over && r.machine.Phase() != coordinator.Preparing {
 		r.packDue = false
 		jd.packAheadLocked(r)

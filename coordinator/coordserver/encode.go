@@ -4,6 +4,17 @@ package coordserver
 // job file, the job's secret and the manifests. jobDriver.releaseOrdersLocked calls jobRecord.encode under the lock.
 // Whatever may take long is left to a function fill, which outbox.go calls without the lock, and which therefore must
 // not read the record or the machine.
+//
+// coordinator/order.go says what each order means. These terms recur here:
+//
+//   - The spec is the job as canonical JSON. The machine's job has the automatic settings filled in, whereas
+//     jobRecord.job is as it was submitted. The pass is the job's secret, which its nodes show to each other.
+//   - A manifest of data (plan.Manifest) describes the training or the test data, with the fitted transform and its
+//     dictionaries. It is packed as compressed JSON, once for all nodes (packedManifests). A checkpoint's manifest is
+//     another thing: it lists that checkpoint's files.
+//   - A unit is a piece of work for a trainer, usually a fixed group of shards. A key is the index of a parameter.
+//   - A seed (plan.Seed) says from which weights new ranges start. It has nothing to do with random numbers.
+//   - With data.refit a job has two fits: it trains with a holdout, and then again on all rows.
 
 import (
 	"encoding/json"
@@ -24,6 +35,7 @@ import (
 // encode converts an order to a message. fill, unless nil, must be called before the message is sent. It adds the large
 // fields, such as manifests, and runs without the server's lock.
 func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage, fill func()) {
+	// The report counts the nodes that have had work, so an order to drop the job does not count.
 	if o.End == nil {
 		r.orderedNodes[o.To] = true
 	}
@@ -46,6 +58,8 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 			Pass:     r.pass,
 			Trainers: r.machine.Placement().TrainerAddresses(),
 		}
+		// The trainer may merge the results of several units into one response. Results has the input of each unit, if
+		// these take one. A scoring job has a Task instead, whose Results are set only for planning its next pass.
 		f.Merge = true
 		f.Results = o.Inputs
 		if o.Task != nil {
@@ -84,6 +98,7 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 			Find:    o.Probe.Find,
 			Restart: o.Probe.Restart,
 		}}
+		// Find asks for the existing checkpoints, each of which names the hash of the plan that it was written under.
 		if p := r.machine.Plan(); o.Probe.Find && p != nil {
 			fill = func() { p.Hash() } // cache the hash now, since the machine will need it under the lock
 		}
@@ -132,7 +147,9 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 	return m, fill
 }
 
-// encodePlacement is encode for the orders that move ranges and workers. They leave nothing to fill.
+// encodePlacement is encode for the orders that move ranges and workers. They leave nothing to fill. Route tells a
+// trainer where the ranges are, and Yield has a server hand one over. Copy starts or stops replication, and Promote
+// puts replicas in the place of lost ranges.
 func (r *jobRecord) encodePlacement(m *parleyv1.CoordinatorMessage, o coordinator.Order) {
 	id := string(r.id)
 	spec := r.machine.Job().Canonical
@@ -187,7 +204,8 @@ func (r *jobRecord) encodePlacement(m *parleyv1.CoordinatorMessage, o coordinato
 	}
 }
 
-// encodeSave sets the fields of an order to write the model. fill is as for encode.
+// encodeSave sets the fields of an order to write the model. fill is as for encode. Ahead lets the node begin while the
+// evaluation still runs. With Compare or MeasureOnly the model is only measured, and not kept.
 func (r *jobRecord) encodeSave(s *parleyv1.Save, o *coordinator.SaveModelOrder) (fill func()) {
 	s.Job = string(r.id)
 	s.Ranges = o.Servers
@@ -209,7 +227,8 @@ func (r *jobRecord) encodeSave(s *parleyv1.Save, o *coordinator.SaveModelOrder) 
 	}
 }
 
-// encodeStreamOrder sets the fields of a stream job's order. fill is as for encode.
+// encodeStreamOrder sets the fields of a stream job's order. fill is as for encode. An order to install a published
+// model also carries the report that goes with it.
 func (r *jobRecord) encodeStreamOrder(s *parleyv1.StreamOrder, o *coordinator.StreamOrder) (fill func()) {
 	if o.Fit != nil || o.Install != nil {
 		s.Spec = r.spec
@@ -236,6 +255,8 @@ func encodeAssignment(a coordinator.Assignment) *parleyv1.Assignment {
 }
 
 // encodeCreate describes ranges to a server, which knows nothing of data or plans. fillCreate adds the large fields.
+// Terms below Floor are rejected, PerTally is the number of rounds in an epoch, and the keys below Penalized are
+// regularized. Wide says that the model is too large for dense storage.
 func (r *jobRecord) encodeCreate(o *coordinator.CreateRangesOrder) *parleyv1.Create {
 	p := r.machine.Plan()
 	c := &parleyv1.Create{
@@ -250,7 +271,9 @@ func (r *jobRecord) encodeCreate(o *coordinator.CreateRangesOrder) *parleyv1.Cre
 		Keys:      uint64(p.Keys),
 	}
 	used, _ := p.UsedKeys()
-	// A server can derive its share of the used keys only if they are evenly spread, or if it has all ranges.
+	// used estimates how many parameters of the whole model belong to columns that occur in the data. A server can
+	// derive its share of them only if they are evenly spread, as with hashed columns or a table, or if it has all
+	// ranges.
 	if p.Hashed() || !p.Train.Sparse || len(o.Ranges) == len(p.Ranges) {
 		c.Used = uint64(used)
 	}
@@ -273,11 +296,13 @@ func (r *jobRecord) encodeCreate(o *coordinator.CreateRangesOrder) *parleyv1.Cre
 
 // fillCreate returns the fill function of an order to create ranges, or nil if it needs none. The function adds either
 // the initial weights of an additive model or a user's model, or the factors of the penalty, and then whatever
-// fillColumns adds.
+// fillColumns adds. The factors express a penalty that was given for raw columns in the standardized units that
+// training uses.
 func (r *jobRecord) fillCreate(c *parleyv1.Create) func() {
 	p := r.machine.Plan()
 	addColumns := r.fillColumns(c)
-	// Ranges that start from a checkpoint, or from the machine's seed, need no initial weights.
+	// Ranges that start from a checkpoint, or from the machine's seed, need no initial weights. HasTerms marks an
+	// additive model, and only a user's model has a Probe.
 	hasInitialWeights := (p.Job.Method().HasTerms || p.Train.Probe != nil) &&
 		c.GetFrom() == nil && r.machine.Seed() == nil
 	if !p.Job.HasPenaltyFactors() && !hasInitialWeights {
@@ -309,6 +334,8 @@ func (r *jobRecord) fillColumns(c *parleyv1.Create) (fill func()) {
 	}
 	model := r.packModel(nil, false)
 	packed := r.packedForTraining()
+	// For model.init the servers get this job's model.json and the names of its columns. For model.start_from they get
+	// the manifest in place of the names, since its transform has them.
 	if !startsFrom {
 		return func() {
 			c.Columns = model()
@@ -318,6 +345,8 @@ func (r *jobRecord) fillColumns(c *parleyv1.Create) (fill func()) {
 	return func() {
 		manifest, _ := packed.manifests()
 		c.Columns = model()
+		// If the job may not start at the earlier parameters, als still uses the earlier vectors to align its final
+		// basis.
 		earlier := &plan.EarlierSeed{Manifest: manifest, AlignOnly: p.Reuse().WhyNotParameters() != ""}
 		c.Seed = rpc.Pack(plan.Seed{Earlier: earlier})
 	}

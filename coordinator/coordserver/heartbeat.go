@@ -3,6 +3,16 @@ package coordserver
 // This file decides when a silent node has failed. Server.tick calls expireLeasesLocked, and Server.handle records each
 // message. A node's lease depends on its roles and its work (leaseOf), and is lengthened by evidence that the node is
 // only slow. docs/adr/0004-membership.md has a table of all cases.
+//
+// A lease is how long a node may be silent before its session is ended. Config.Lease is that of a trainer, 1.5 s by
+// default, and Config.ServerLease is 5 s. A working node sends four heartbeats a second, and an idle one sends one.
+// There are four kinds of evidence that a silent node is only slow:
+//
+//   - It is under load: in the last minute it has worked hard for a second without completing a round (loadmeter.go).
+//     It then gets loadedLease, which is 13 s.
+//   - It is witnessed: another node has recently received data from it (witness.go).
+//   - Its lease has expired before, and it has come back (expiredLeases).
+//   - Several nodes have just been late too (overloadExcuses).
 
 import (
 	"fmt"
@@ -29,8 +39,8 @@ func (p *heartbeatTracker) beat(now time.Time) {
 }
 
 // acknowledge answers a heartbeat. With the sequence 0 it only shows that the coordinator is there. silent has the
-// addresses about which the node is asked (witness.go), and vacant those that it has failed to reach and at which the
-// cluster has no node.
+// addresses of late nodes, for which this one is to report when it last heard them. vacant has those that it has failed
+// to reach and at which the cluster has no node, so that it stops checking them.
 func (x *session) acknowledge(now time.Time, sequence uint64, silent, vacant []string) {
 	x.ackedAt = now
 	ack := &parleyv1.HeartbeatAck{
@@ -171,7 +181,8 @@ func (x *session) noteHeartbeat(now time.Time, h *parleyv1.Heartbeat) {
 }
 
 // ackDelayed acknowledges nodes whose heartbeats are queued behind their own large messages, so that they do not
-// disconnect.
+// disconnect. A node gives up on a coordinator that is silent for somewhat more than safeSilence, so this acts after
+// half of that.
 func (t *sessionTable) ackDelayed(now time.Time) {
 	for _, x := range t.byNode {
 		if now.Sub(x.ackedAt) > safeSilence/2 && (x.messagePending.Load() || x.heartbeat.last.After(x.ackedAt)) {

@@ -3,6 +3,9 @@ package coordserver
 // This file confines a panic to the job that has caused it. A bug that one job runs into must not end the process: the
 // next coordinator would load the same job and end too. So all work on a job, except for reading a field, runs inside
 // guardLocked, or inside environment.catch if the lock is not held.
+//
+// To abort a job is to fail it from outside its machine, whose state may be broken. A job that is over has an outcome,
+// which is its report or its fault, and may still have a delivery pending: the copying of its results to its output.
 
 import (
 	"cmp"
@@ -48,13 +51,15 @@ func (jd *jobDriver) abortLocked(r *jobRecord, cause error) {
 			jd.undeliveredLocked(r, cause.Error())
 		}
 	} else {
+		// NoCheckpoint would say that the job was to resume, and has found no usable checkpoint.
 		r.end(&parleyv1.Outcome{Fault: &parleyv1.Fault{Message: cause.Error()}, NoCheckpoint: new(false)})
 		r.appendEvents([]coordinator.Event{{Kind: "end", Code: artifact.CodeFailed, Message: cause.Error()}})
 		jd.noteEndLocked(r)
 		jd.config.Logger.Error("job ended", "job", r.id, "phase", coordinator.Failed, "cause", cause)
 	}
 	r.machine = r.endedMachine(last)
-	// The old machine cannot be trusted to know which nodes have work, so all are told of the end.
+	// The old machine cannot be trusted to know which nodes have work, so all are told of the end. The orders that
+	// still wait for a write are canceled, and the new ones wait until the end is stored, if there is a store.
 	r.blankOrders()
 	for node := range jd.nodes.byNode {
 		r.orders = append(r.orders, coordinator.Order{To: node, End: &coordinator.EndJobOrder{Reason: cause.Error()}})
@@ -88,6 +93,8 @@ func placeholderJob(id param.JobID) *job.Job {
 // setAsideLocked fails a job whose stored state cannot be used. Each coordinator moves its own copy of that state away
 // before it writes the failure, so that it can still be examined.
 func (jd *jobDriver) setAsideLocked(r *jobRecord, cause error) {
+	// This is the new name of the job's directory. Nothing counts as written any more, and even a job that was over
+	// gets a new outcome.
 	r.setAside = string(r.id) + time.Now().UTC().Format(".20060102T150405")
 	r.written = writtenState{}
 	r.over = false

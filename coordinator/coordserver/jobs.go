@@ -2,6 +2,10 @@ package coordserver
 
 // This file has the calls of the Jobs service with which clients change jobs: Submit, Scale, Stop and Remove. Each goes
 // through commitChange, so that in a Raft group it returns only when a quorum has the change.
+//
+// In a cluster with authentication, a caller is identified by its token, and a job's owner is the name of the token
+// that has submitted it. A run ID is a name that a client gives to a submission, so that it can repeat the call without
+// starting a second job.
 
 import (
 	"cmp"
@@ -21,17 +25,21 @@ const maxOriginBytes = 1 << 20
 
 // Submit starts or queues a job, unless its run ID is known already. If the queue is full, the error is param.Full.
 func (s *Server) Submit(ctx context.Context, r *parleyv1.SubmitRequest) (reply *parleyv1.SubmitReply, err error) {
+	// Without a Raft group, only the coordinator that Config.Leader names takes jobs. In a group, submitLocked checks
+	// the leadership.
 	if bind, self := s.config.Leader(); !self && !s.replicated() {
 		return nil, param.Errorf(param.NotOwner, "the coordinator of this cluster is at %s", bind)
 	}
 	j, err := job.Decode(r.GetSpec())
+	// A confined job, such as a new one that comes over HTTP, may write only below the directories of Config.Outputs.
 	if err == nil && r.GetConfined() {
 		err = j.Confine(s.config.Outputs)
 	}
 	if err != nil {
 		return nil, err
 	}
-	// Publishing needs a command, which has looked at the output before, and sees to it that the model is written there.
+	// run.publish needs a command, which has noted the output's current version in j.Publishing, and has the model
+	// written there. Stays says that nobody will copy the results from the cluster.
 	if j.Publishes() && (j.Publishing == nil || r.GetStays()) {
 		return nil, param.Errorf(param.Invalid,
 			"run.publish: the model of a job that is submitted over HTTP stays on the cluster, "+
@@ -60,6 +68,8 @@ func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *pki.Cal
 	if err := s.lead.check(); err != nil {
 		return nil, err
 	}
+	// A client that resumes a job lacks the secrets in its URLs and its uploads, so these are taken from the earlier
+	// job.
 	j, err := s.jobs.restoreHidden(j, r.GetResume(), by)
 	if err != nil {
 		return nil, err
@@ -73,6 +83,8 @@ func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *pki.Cal
 		}
 		return &parleyv1.SubmitReply{Job: string(rec.id), Known: true}, nil
 	}
+	// The same job with run.publish may still be running, although its command has died. The new command then follows
+	// it.
 	if rec := s.jobs.orphanOf(r, owner, j); rec != nil {
 		return &parleyv1.SubmitReply{Job: string(rec.id), Known: true}, nil
 	}
@@ -93,6 +105,7 @@ func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *pki.Cal
 	if r.GetResume() {
 		rec.machine.Resume()
 	}
+	// The stream job starts from scratch, and ignores the checkpoints in its output.
 	if r.GetRestart() {
 		rec.machine.RestartStream()
 	}
@@ -100,6 +113,7 @@ func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *pki.Cal
 		rec.machine.Enqueue()
 	}
 	s.addLocked(rec)
+	// The job learns of all nodes, except new ones whose addresses the coordinator is still checking.
 	s.driver.stepLocked(rec, func() { rec.join(now, s.nodes.filter(isChecked)) })
 	s.retention.expireJobsLocked(time.Now())
 	return &parleyv1.SubmitReply{Job: string(rec.id), Beside: string(beside)}, nil

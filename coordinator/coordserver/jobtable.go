@@ -1,5 +1,14 @@
 package coordserver
 
+// This file has the table of jobs. It uses these terms:
+//
+//   - A job's owner is the name of the token with which it was submitted, or "" in a cluster without authentication.
+//   - A job is over once it has ended. Its delivery then copies the results to its output. Either the submitting
+//     command does that (Client, or Copies in the request), or a node that finds the claim file which the command has
+//     left there (File, or Claim in the request).
+//   - job.Uploads names what the nodes hold in place of paths that only the client sees: the job's Inputs, its
+//     Checkpoints, or the Results of a scoring job.
+
 import (
 	"bytes"
 	"crypto/rand"
@@ -50,7 +59,8 @@ func (t *jobTable) remove(r *jobRecord) {
 // has reports whether a job has neither been removed, nor dropped with the leadership.
 func (t *jobTable) has(r *jobRecord) bool { return t.byID[r.id] == r }
 
-// active reports whether there is anything to do for a job: it is not over, or its results are to be delivered.
+// active reports whether there is anything to do for a job: it is not over, or its results are to be delivered. A
+// delivery with a claim file is retried until it succeeds, even when it no longer counts as pending.
 func (r *jobRecord) active() bool {
 	return !r.over || r.delivery.pending() || r.delivery != nil && r.delivery.File != "" && !r.delivery.Done
 }
@@ -65,6 +75,9 @@ func (t *jobTable) retire() {
 // do. So their outputs are the same only if the nodes see both, which they do not if they have had to hold the
 // checkpoints or the results.
 func (r *jobRecord) sharesOutput(owner string, j *job.Job) bool {
+	// The nodes see a URL, and the output of a stream job, to which they write. Otherwise they must hold neither
+	// checkpoints nor results for the job. If its inputs were uploaded, that proves something only if it has
+	// checkpoints.
 	nodesSee := func(j *job.Job) bool {
 		return strings.Contains(j.Output, "://") || j.IsStream() ||
 			j.Uploads.Checkpoints+j.Uploads.Results == "" && (j.Uploads.Inputs == nil || j.Run.Checkpoint.Interval() > 0)
@@ -86,6 +99,7 @@ func (t *jobTable) withOutput(owner string, j *job.Job) param.JobID {
 // job must be gone: the new command holds the lock of the output, which the earlier one would still hold if it were
 // alive.
 func (t *jobTable) orphanOf(r *parleyv1.SubmitRequest, owner string, j *job.Job) *jobRecord {
+	// Publishing has what the command has found at submission: the job's identity, and the output's current version.
 	if j.Publishing == nil || !r.GetCopies() || !r.GetResume() {
 		return nil
 	}
@@ -168,6 +182,7 @@ func (t *jobTable) nextSubmission() time.Time {
 // client that resumes a job sends it without them. They are taken from the earlier identical job, if the caller
 // may change it.
 func (t *jobTable) restoreHidden(j *job.Job, resume bool, by *pki.Caller) (*job.Job, error) {
+	// missing is an error if an address in the job is redacted. Public is a job in the form in which it is shown.
 	missing := j.CheckWhole()
 	if missing == nil && (!resume || j.Publishes()) { // a job that publishes has resume set on every run
 		return j, nil

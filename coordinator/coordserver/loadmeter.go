@@ -12,8 +12,9 @@ import (
 )
 
 // loadMeter tells whether a node is under load: it has recently worked hard for a while without completing a round. The
-// heartbeats of such a node compete with its work for the processor and the link, and may be seconds late. Rounds that take
-// milliseconds cause no such bursts, however busy they keep it.
+// heartbeats of such a node compete with its work for the processor and the link, and may be seconds late. Rounds that
+// take milliseconds cause no such bursts, however busy they keep it. The counters of a heartbeat are totals: processor
+// time over all cores, and the bytes that the network interface has sent and received.
 type loadMeter struct {
 	since    coordinator.Counters // the node's counters at the start of the current window
 	versions uint64               // the sum of its ranges' versions and its workers' rounds; it changes with any round
@@ -56,6 +57,7 @@ func (l *loadMeter) note(m coordinator.Member, h *parleyv1.Heartbeat) {
 	if window < loadWindow {
 		return
 	}
+	// m.Cores is below 1 under a CPU quota, and 0 stands for 1. The processor time is scaled up to match such a quota.
 	cpu := (now.CPU - l.since.CPU).Seconds() / min(1, cmp.Or(m.Cores, 1))
 	bytes := float64(now.Sent - l.since.Sent + now.Received - l.since.Received)
 	if cpu/window.Seconds() >= loadedCPU || bytes/window.Seconds() >= loadedRate {

@@ -2,6 +2,10 @@ package coordserver
 
 // This file tells a job how many workers and ranges the other jobs have on a node, so that it can place its own on
 // lightly loaded ones. Each machine calls loadExcludingLocked during its steps.
+//
+// A coordinator.NodeLoad has three counts: the workers and other units of work on the node, its ranges without
+// replicas, and its reservations, which are the jobs that are limited to some nodes and have chosen this one.
+// jobDriver.markDirtyLocked marks a job as changed.
 
 import (
 	"parley/coordinator"

@@ -1,5 +1,15 @@
 package coordserver
 
+// This file opens and ends the sessions of nodes. A session is a node's stream to the coordinator, and begins with the
+// node's hello. These terms recur:
+//
+//   - A node's predecessor is the process that ran in its place before a restart, under another name.
+//   - In a takeover, a job that a new coordinator has loaded waits for its nodes to register again. Each brings an
+//     inventory of the workers and ranges that it still has, so that these can stay in place.
+//   - The suspects of a lost node are the jobs that had a part on it. They are blamed only if it has died, and was not
+//     just taken away. Repeated blame makes jobs run one at a time, or fails one (suspects.go).
+//   - The roster is the stored list of the current and the lost nodes.
+
 import (
 	"context"
 	"errors"
@@ -44,7 +54,8 @@ func (ms *membership) resetLocked() {
 }
 
 // open makes a node a member, and queues its welcome. If it has reconnected, its old session ends first. cancel ends
-// the node's stream. The error is param.Invalid if the node's build is incompatible with the cluster.
+// the node's stream. The error is param.Invalid if the node's build is incompatible with the cluster. Home marks the
+// coordinator's own node. One with OtherRules runs a release that trains differently, and gets no work.
 func (ms *membership) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc) (*session, error) {
 	x := &session{build: protocol.Of(hello), version: hello.GetVersion(), roles: hello.GetRoles(), cancel: cancel}
 	x.member = coordinator.Member{
@@ -88,6 +99,7 @@ func (ms *membership) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc
 		ms.endSessionLocked(old, errors.New("it has been restarted"))
 	}
 	ms.nodes.byNode[x.member.Node] = x
+	// The node may have been away when jobs were removed, and still hold their checkpoints.
 	for _, forget := range ms.retention.checkpointRemovals {
 		ms.retention.sendForgetLocked(forget, x)
 	}
@@ -131,17 +143,20 @@ func (ms *membership) endSessionLocked(x *session, cause error) {
 	if ms.shuttingDownLocked() {
 		return
 	}
+	// A draining node is taken off ms.draining when it is told that it may go.
 	if released := x.draining && !slices.Contains(ms.draining, x); released {
 		ms.config.Logger.Info("node left", "member", x.member.Node, "cause", "it has drained")
 	} else {
 		ms.config.Logger.Warn("node left", "member", x.member.Node, "cause", cause)
 	}
 	now := ms.nowLocked()
-	if ms.clock.justResumed(now) { // the node has not failed: it has given up on this coordinator
+	// The coordinator's own process has just been suspended for seconds. The node has not failed, but given up on it.
+	if ms.clock.justResumed(now) {
 		ms.resumeAfterPauseLocked(now)
 		return
 	}
 	suspects := ms.driver.suspectsLocked(x)
+	// Its last heartbeat has shown it close to its memory limit.
 	if x.outOfMemory != nil {
 		cause = fmt.Errorf("%w; %w", cause, x.outOfMemory)
 	}
@@ -245,6 +260,7 @@ func (ms *membership) releaseDrainedLocked() {
 			return m.CheckpointPending() || !ms.hostsOnlyCoordinator(x) && m.Placement().Busy(x.member.Node)
 		}
 		if unstored || ms.driver.anyJobLocked(busy) {
+			// Acknowledgements of heartbeats tell the node if its work cannot move until a computation has ended.
 			delayed := func(m *coordinator.Machine) bool { return m.Placement().DrainDelayed(x.member.Node) }
 			x.drainDelayed = ms.driver.anyJobLocked(delayed)
 			return false

@@ -1,5 +1,9 @@
 package coordserver
 
+// This file connects the jobs to the memory.Guard, which watches the memory of the whole process and stops a job when
+// that is nearly full. Go does not say who has allocated what, so the guard divides growth among the jobs that its
+// holders list, preferring those that are Growing to those that are Steady.
+
 import (
 	"slices"
 	"sync/atomic"
@@ -42,8 +46,8 @@ func (h *memoryHolder) updateLocked() {
 	}
 }
 
-// StopForMemory implements memory.Holder. It fails the job with a shortage, so the job may be requeued: see
-// retryShortageLocked.
+// StopForMemory implements memory.Holder. It fails the job with a shortage, an error that names the node and the other
+// jobs without which this one might have fitted. jobDriver.retryShortageLocked may then return the job to the queue.
 func (h *memoryHolder) StopForMemory(id param.JobID, u memory.Usage) {
 	err := u.Errorf(h.config.Node, id, 0,
 		"job %s is out of memory on the coordinator %s: it takes about %s, and %v: "+

@@ -5,9 +5,13 @@ package coordserver
 //
 // First, some orders wait in jobRecord.orders until the job's state is persisted: see mustPersistFirstLocked.
 //
-// Second, a manifest contains the dictionaries of the data, which may take hundreds of megabytes. Packing or hashing
-// them can take longer than a node's lease, so such orders are completed in the background, without the lock. Later
-// orders of the same job wait behind them in jobRecord.outbox.
+// Second, some orders carry manifests, which describe the job's training and test data. Their dictionaries may take
+// hundreds of megabytes. Packing (serializing and compressing) or hashing them can take longer than a node's lease, so
+// such orders are completed in the background, without the lock. Later orders of the same job wait behind them in
+// jobRecord.outbox.
+//
+// A panic must fail only its job. guardLocked sees to that under the lock. Without the lock, catch turns the panic into
+// an error, and abortLocked then fails the job.
 
 import (
 	"bytes"
@@ -59,6 +63,9 @@ func (jd *jobDriver) flushOutbox(r *jobRecord) {
 				continue
 			}
 		}
+		// Prepare has trainers open the data, and carries the manifests that the job trains with. It always has a fill,
+		// so it always passes here, and that fill has cached what follows. The stored training manifest differs from
+		// the order's in having the model's initial weights.
 		if p := o.message.GetPrepare(); p != nil {
 			jd.keepManifestsLocked(r, [2][]byte{o.packed.stored(), p.GetTest()}, o.packed.parts())
 		}
@@ -68,20 +75,29 @@ func (jd *jobDriver) flushOutbox(r *jobRecord) {
 }
 
 // keepManifestsLocked schedules the packed manifests of a Prepare order to be persisted, unless they are unchanged.
+// packed has that of the training data, and then that of the test data or nil. parts are the pieces of large
+// dictionaries, which the manifests only name.
 func (jd *jobDriver) keepManifestsLocked(r *jobRecord, packed [2][]byte, parts []*dictionary.Part) {
 	if !r.over && jd.jobs.has(r) && !slices.EqualFunc(r.manifests[:], packed[:], bytes.Equal) {
 		r.manifests = packed
 		r.parts = parts
 		r.written.manifests = false
 		jd.markDirtyLocked(r)
+		// The jobDriver will prepare the model's files from the new manifests, ahead of saving.
 		r.packDue = true
 	}
 }
 
 // mustPersistFirstLocked reports whether a job's orders must wait until the state that led to them is persisted. They
-// must if earlier orders still wait for a write, or if the next coordinator could not continue correctly without
-// knowing of them (see coordinator.Order.Durable and Binding). They also must at the job's end: nodes then drop their
-// work, which a coordinator that did not know of the end would try to take over.
+// must in these cases:
+//
+//   - Earlier orders still wait for a write.
+//   - An order is Durable: it is a step of a stream job, which must be replayed exactly after a restart, or it ends the
+//     first fit of data.refit, whose ranges must not be confused with those of the second.
+//   - The job has ended. Nodes then drop their work, which a coordinator that did not know of the end would try to take
+//     over.
+//   - In a Raft group, an order is Binding: it creates, moves, replicates or promotes ranges, and so changes which
+//     replicas are valid. A single coordinator does not store the list of replicas, so it need not wait.
 func (jd *jobDriver) mustPersistFirstLocked(r *jobRecord) bool {
 	if !jd.persists() {
 		return false

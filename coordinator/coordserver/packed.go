@@ -2,6 +2,11 @@ package coordserver
 
 // This file serializes a job's manifests and the files of its model once, although orders carry them to every node.
 // encode.go takes a packedManifests under the lock, and calls its functions later, without the lock.
+//
+// A manifest (plan.Manifest) describes a dataset. To pack it is to encode it as compressed JSON. Its Transform is the
+// JSON of the fitted preprocessing, with the dictionaries. A large one is cut into parts, which are named by their
+// hashes, and which trainers fetch separately. The training manifest of an additive model or of a user's own model also
+// has the initial weights. WithoutStart returns a manifest without them, which is the same pointer if there are none.
 
 import (
 	"bytes"
@@ -99,6 +104,7 @@ func (r *jobRecord) splitTransform(train *plan.Manifest) func() []*dictionary.Pa
 	if len(text) == 0 || r.job.IsStream() { // the checkpoints of a stream contain the packed manifest
 		return func() []*dictionary.Part { return nil }
 	}
+	// Comparing the addresses recognizes the same slice without reading it.
 	if p := r.packed; p != nil && len(p.train.Transform) == len(text) && &p.train.Transform[0] == &text[0] {
 		return p.transform
 	}
@@ -122,7 +128,7 @@ func (jd *jobDriver) packAheadLocked(r *jobRecord) {
 		jd.tasks.Go(func() {
 			err := jd.catch(r.id, func() {
 				p.Hash()
-				if !p.Job.Data.Refits() { // the model of a first fit is rarely saved
+				if !p.Job.Data.Refits() { // with data.refit the job trains again, and rarely saves this model
 					_, _ = packed.prepared() // saving reports the error
 				}
 			})

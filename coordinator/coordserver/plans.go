@@ -8,8 +8,9 @@ import (
 	"parley/internal/plan"
 )
 
-// WithPlans calls use with the plans of the jobs that have yet to save their models. No job gets a plan, or
-// passes Config.CheckSaver, during the call, which must not block.
+// WithPlans calls use with the plans of the jobs that have yet to save their models. A plan gives the size of its
+// model. use runs under the Server's lock, and must not block. So meanwhile no job gets a plan, or passes
+// Config.CheckSaver, the check that the node could save its model at all.
 func (s *Server) WithPlans(use func([]*plan.Plan)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

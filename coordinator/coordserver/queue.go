@@ -4,6 +4,11 @@ package coordserver
 // startQueuedLocked runs at each tick and when a job ends. The queue is not stored as a list: it is computed from the
 // jobs whose phase is queued. The tokens, which identify submitters, take turns, and each token's jobs go by priority.
 // sharing.go has the other reasons for which a job may wait.
+//
+// A job's owner is the name of its token. A running job takes a slot of its pool, or with ByShare the fraction
+// Placement.Share: that of the trainers or of the servers which it may use, whichever is larger. Config.Room has the
+// limits. startRules.waitReason says what else keeps a job from starting, or is "": its token is at PerToken, it waits
+// for other jobs to free memory, or another job has to run alone.
 
 import (
 	"cmp"
@@ -144,6 +149,7 @@ func (jd *jobDriver) startQueuedLocked(now time.Time) {
 				break
 			}
 			r := queue[first]
+			// If the job was requeued, these are the jobs that it has waited for, and the reason.
 			r.sharing.Rivals = nil
 			r.sharing.Reason = ""
 			jd.guardLocked(r, func() { r.machine.Start(now) })
@@ -219,7 +225,8 @@ func (t *jobTable) queue(now time.Time, p pool) (queue []*jobRecord) {
 	return queue
 }
 
-// addPositions completes the statuses of queued jobs with their places in the queue.
+// addPositions completes the statuses of queued jobs with their places in the queue. In a status, Owner is whoever the
+// job waits for, and not its token. Since is how long it has waited, in seconds.
 func (q startRules) addPositions(jobs ...*parleyv1.JobStatus) {
 	isQueued := func(m *parleyv1.JobStatus) bool { return m.GetPhase() == string(coordinator.Queued) }
 	if !slices.ContainsFunc(jobs, isQueued) {

@@ -2,6 +2,10 @@ package coordserver
 
 // This file handles the messages that an agent sends after its hello: heartbeats, responses to orders, and requests to
 // drain. Server.Session runs receive in a goroutine for each node.
+//
+// Any message renews the node's lease, which is how long it may be silent before it counts as failed. While
+// messagePending is set, the lease cannot expire, so that a busy coordinator does not take its own delay for the node's
+// silence.
 
 import (
 	"maps"
@@ -70,6 +74,7 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 		return nil
 	}
 	now := s.nowLocked()
+	// The silence that has just ended is evidence of overload, which may excuse that of other nodes.
 	if !x.idle {
 		x.overload.note(now, now.Sub(x.heartbeat.last))
 	}
@@ -77,6 +82,9 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 	switch r := s.jobs.byID[id]; {
 	case m.GetPiece() != nil || err != nil: // the message is incomplete or invalid
 	case m.GetHeartbeat() != nil:
+		// The node lists the addresses that it cannot reach, and is told at which of them the cluster has no node. The
+		// acknowledgement also names the nodes whose heartbeats are late, and Heard says when this one last got data
+		// from those.
 		failures := buffer.Map(m.GetHeartbeat().GetUnreached(), decodeLinkFailure)
 		vacant := s.nodes.reach.Report(now, x.member.Node, failures)
 		x.acknowledge(now, m.GetHeartbeat().GetSequence(), s.nodes.silentAddresses(), vacant)
@@ -87,7 +95,7 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 		}
 		s.progressLocked(now, x, progress, m.GetHeartbeat().GetStore())
 	case r == nil: // the job has been removed, or is unknown here
-	case m.GetDelivered() != nil:
+	case m.GetDelivered() != nil: // the node was asked to copy an ended job's results to its output
 		s.driver.guardLocked(r, func() { s.driver.deliveredLocked(now, r, x, m.GetDelivered()) })
 	case panicked != nil:
 		s.driver.abortLocked(r, panicked)
@@ -102,11 +110,15 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 
 // respondLocked passes a node's response to its job.
 func (s *Server) respondLocked(now time.Time, r *jobRecord, x *session, response coordinator.Response) {
-	if slices.Contains(s.members.links.unannounced, x) { // the jobs must know the node first
+	// New nodes are announced to the jobs in batches, and a machine ignores the responses of a node that it does not
+	// know.
+	if slices.Contains(s.members.links.unannounced, x) {
 		s.members.links.announceJoinsLocked(now)
 	}
 	s.driver.stepLocked(r, func() {
 		before := r.machine.Job()
+		// A job that reads tables, such as those of Delta Lake, is pinned to the versions that its first scan response
+		// names. While the trainers share the scan, that response has come already.
 		pins := !r.machine.SharesScan()
 		r.machine.Step(now, x.member.Node, response)
 		// The machine has pinned the versions of the job's tables, so the stored job must do the same.

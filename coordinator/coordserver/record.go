@@ -2,6 +2,10 @@ package coordserver
 
 // This file has jobRecord, which is all that the coordinator knows of one job, and keeps the job's events and its
 // outcome. Server.submitLocked and jobStore.load create records, and the jobDriver updates them.
+//
+// The outcome of a job is what a client gets at its end: the report, or the fault. Routine events are those that recur
+// throughout a job, such as that of each epoch. Watchers are the calls of Watch that follow a job. A manifest describes
+// a dataset, and is packed, as compressed JSON, for orders and for the store.
 
 import (
 	"bytes"
@@ -85,7 +89,8 @@ type jobRecord struct {
 func (r *jobRecord) blankOrders() { clear(r.orders) }
 
 // pinTables fixes the versions of the tables that a scan has found, so that later writes to these tables do not affect
-// the job.
+// the job. Tables are sources with versions, such as those of Delta Lake. The digest of the job as it was before lets
+// wasSubmittedAs still recognize a repeated submission.
 func (r *jobRecord) pinTables(s coordinator.ScanResponse) {
 	if tables := plan.TablesOf(s.Train, s.Test); tables != nil {
 		if r.run != "" && r.unpinnedDigest == "" {
@@ -140,6 +145,7 @@ func (r *jobRecord) appendEvents(events []coordinator.Event) {
 	now := time.Now().UTC()
 	for _, e := range events {
 		r.eventDigest().Add(eventLine(now, e), e.Routine)
+		// Validates marks the method of boosted trees, which keeps all its events.
 		if e.Routine && len(r.events) >= keepEvents && !r.job.Method().Validates {
 			continue
 		}
@@ -224,13 +230,14 @@ func (r *jobRecord) finish(config Config) {
 	phase := r.machine.Phase()
 	_, cause := r.machine.Ended()
 	switch {
-	case phase == coordinator.Done && r.job.Task != nil:
+	case phase == coordinator.Done && r.job.Task != nil: // a scoring job has a result, and no model
 		outcome.Task = true
 		outcome.Report = r.machine.TaskResult()
 	case phase == coordinator.Done:
 		result := r.machine.Result()
 		outcome.Report = mustMarshal(report.New(r.job, r.hooks, result, r.version, len(r.orderedNodes)))
 		outcome.Model = r.machine.ModelAt()
+		// These are a histogram of a binary classifier's scores, for charts.
 		if scores := report.Scores(result); scores != nil {
 			outcome.Scores = mustMarshal(scores)
 		}
@@ -240,10 +247,12 @@ func (r *jobRecord) finish(config Config) {
 		outcome.NoCheckpoint = new(errors.Is(cause, coordinator.ErrNoCheckpoint))
 		outcome.Stopped = phase == coordinator.Stopped
 		outcome.StopReason = stop.Reason
+		// Early says that the job file or the data is at fault, and that training has not begun.
 		outcome.Early = r.machine.FailedOnInput()
 	}
 	r.end(outcome)
-	r.summary.Window = windowOf(r.machine) // a job that has failed has no report to take it from
+	// The window says which partitions of the data were read. A job that has failed has no report to take it from.
+	r.summary.Window = windowOf(r.machine)
 	r.machine.ReleaseData()
 	config.Logger.Info("job ended", "job", r.id, "phase", phase, "cause", cause)
 }
@@ -253,7 +262,8 @@ func (r *jobRecord) end(outcome *parleyv1.Outcome) {
 	r.outcome = outcome
 	r.score = scoreOf(outcome)
 	r.summary = summaryOf(outcome)
-	if r.delivery != nil && r.delivery.Client && outcome.GetFault() != nil { // there are no results to wait for
+	// The client would have copied the results to the output, but there are none to wait for.
+	if r.delivery != nil && r.delivery.Client && outcome.GetFault() != nil {
 		r.delivery = nil
 	}
 	r.over = true

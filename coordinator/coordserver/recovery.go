@@ -3,6 +3,15 @@ package coordserver
 // This file loads the jobs that an earlier coordinator has stored (docs/adr/0015-coordinator-state.md). New calls it
 // after a restart, and Server.recoverJobs after an election. jobStore.load reads the disk without the lock, and
 // recoverJobsLocked then continues the jobs. A job that cannot be loaded fails alone.
+//
+// A job's directory has state.json and its events. A job that is over also has its outcome, which is its report or its
+// fault, and is written just before the state that says so. One that runs may have the manifests that describe its
+// data, and their dictionaries, which spare it reading the data again. jobRecord.written says what of a record is on
+// disk already, and jobRecord.committed how much of it clients may see in a Raft group.
+//
+// To take a job over is to wait for its nodes to register again, for up to Limits.Takeover, and to continue with the
+// work that they still have. To archive an ended job is to keep in memory only what the list of jobs shows. The
+// delivery is the copying of its results to its output, by a node or, with Client, by the submitting command.
 
 import (
 	"bytes"
@@ -48,6 +57,7 @@ func (st *jobStore) load() (jobs []recoveredJob) {
 		id := param.JobID(e.Name())
 		now := time.Now()
 		r := recoveredJob{jobRecord: newRecord(id, placeholderJob(id), st.config, now, now)}
+		// A nil spec marks the job file as lost, until loadState has read it.
 		r.spec = nil
 		panicked := st.catch(id, func() {
 			r.resume, r.err = st.loadJob(dir, r.jobRecord)
@@ -93,7 +103,8 @@ func (s *Server) recoverJobsLocked(jobs []recoveredJob) {
 			s.driver.noteEndLocked(r.jobRecord)
 		}
 	}
-	// The previous coordinator's process may have been killed by a job. Its successor's hello will tell.
+	// The roster lists the previous coordinator's nodes as lost, and Leader marks its own. A job may have killed that
+	// process, so all running jobs are suspects. They are blamed if the node that replaces it reports such a death.
 	for i := range s.members.roster.lost {
 		if l := &s.members.roster.lost[i]; l.Leader {
 			l.Leader = false
@@ -215,7 +226,8 @@ func (r *jobRecord) loadEvents(dir string) {
 }
 
 // Models returns, for each job in the store at dir that has trained a model and for which interest returns true, the
-// address of the node that wrote the model. A member of a Raft group uses it to fetch the models that it lacks.
+// address of the node that wrote the model. A member of a Raft group uses it to fetch the models that it lacks. An
+// outcome with Task is that of a scoring job, which has no model.
 func Models(dir string, interest func(param.JobID) bool) map[param.JobID]string {
 	entries, _ := os.ReadDir(dir) // there may be none
 	models := map[param.JobID]string{}

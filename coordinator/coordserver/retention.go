@@ -1,5 +1,11 @@
 package coordserver
 
+// This file decides how long ended jobs are kept, and removes them. The cluster keeps a job's model, of modelBytes,
+// after its end. That is the only copy until the job's delivery has written the results to its output. If the servers
+// share no storage, they keep the checkpoints in their own data directories, under the name Uploads.Checkpoints, which
+// is otherwise "". An outcome has a fault if the job has failed or was stopped. A Forget is the message that has a node
+// delete a job's model, and the checkpoints that it names.
+
 import (
 	"fmt"
 	"slices"
@@ -99,6 +105,7 @@ func (rt *retention) expireJobsLocked(now time.Time) {
 
 // removeLocked deletes a job, and its model and checkpoints on the nodes.
 func (rt *retention) removeLocked(r *jobRecord) {
+	// Orders that wait for a write, such as those that end the job on its nodes, would otherwise never be sent.
 	rt.driver.releaseOrdersLocked(r, len(r.orders))
 	rt.jobs.remove(r)
 	forget := &parleyv1.Forget{Job: string(r.id)}
@@ -106,7 +113,8 @@ func (rt *retention) removeLocked(r *jobRecord) {
 		forget.Checkpoints = r.job.Uploads.Checkpoints
 	}
 	rt.pendingRemovals = append(rt.pendingRemovals, forget)
-	if !rt.replicated() { // otherwise storeWriter.finishRemoval does it
+	// In a Raft group, storeWriter.finishRemoval does this once the removal is committed.
+	if !rt.replicated() {
 		rt.dropFilesLocked(forget)
 	}
 	rt.driver.markDirtyLocked(r)

@@ -1,5 +1,10 @@
 package coordserver
 
+// This file keeps the list of lost nodes, and stores it. A node is lost when its session, its stream to the
+// coordinator, has ended. That includes one that has drained, which means that it has asked to leave and hand its work
+// over. Sessions go by the pausableClock, which leaves out the time during which this process was suspended. Stored
+// times are system times.
+
 import (
 	"encoding/json"
 	"os"
@@ -78,7 +83,8 @@ func (r *roster) recentlyLost() (list []*parleyv1.MemberStatus) {
 }
 
 // writeRoster persists the roster if it has changed. A failure is only logged, since no job depends on the roster. The
-// coordinator's own node may leave afterwards, if it has waited for this write.
+// coordinator's own node may leave afterwards, if it has waited for this write. Without it, the next coordinator would
+// not know that this node had drained. A coordinator on standby, which is not the leader, writes nothing.
 func (w *storeWriter) writeRoster() {
 	w.mu.Lock()
 	if !w.members.roster.dirty || w.lead.standby {

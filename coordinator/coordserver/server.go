@@ -1,6 +1,10 @@
 package coordserver
 
 // This file has the Server, its settings, and its main loop. Package node calls New and Run.
+//
+// A node's lease is how long it may be silent before it counts as failed. A job is active until it has ended and its
+// results need no more delivery to its output. The embedded environment has the Config, the clock and "the lock", mu,
+// which all parts share.
 
 import (
 	"cmp"
@@ -35,20 +39,23 @@ type Config struct {
 	ServerLease time.Duration
 	// Limits has the timeouts that every job's machine gets.
 	Limits coordinator.Limits
-	// Hooks returns the hooks of a job's model kind. It may be nil.
+	// Hooks returns the hooks of a job's model kind, through which the machine and the report get what is particular to
+	// that kind. It may be nil.
 	Hooks func(*job.Job) kind.Hooks
 	// Room limits the running and queued jobs; the zero value is DefaultQueueLimits.
 	Room QueueLimits
 	// Resources returns the node's latest measurements, or nil, without blocking. Their disk is that of the models.
 	// It may be nil.
 	Resources func() *parleyv1.Resources
-	// CheckSaver is the function for coordinator.Machine.SetSaverCheck. It must not block.
+	// CheckSaver returns an error if the coordinator's node could never save the model of a plan, which the job's
+	// machine then refuses. It must not block.
 	CheckSaver func(*plan.Plan) error
 	// Memory, unless it is nil, stops a job that fills the memory of the coordinator's process.
 	Memory *memory.Guard
 	// Keep says how long ended jobs are retained; the zero value is DefaultRetention.
 	Keep RetentionPolicy
-	// Outputs are the directories and URLs below which confined jobs may write. If empty, such jobs are rejected.
+	// Outputs are the directories and URLs below which confined jobs, such as new ones that come over HTTP, may write.
+	// If empty, such jobs are rejected.
 	Outputs []string
 	// Dir is where jobs are persisted across restarts. If empty, they are not.
 	Dir string
@@ -186,13 +193,19 @@ func (s *Server) tick(at time.Time) {
 	defer s.mu.Unlock()
 	now := s.clock.at(at)
 	s.members.expireLeasesLocked(now)
+	// The other nodes are asked about those whose heartbeats are late. If they still get data from one, the timeouts of
+	// its rounds are paused.
 	s.nodes.findSilent(now)
 	s.members.excuseSilentLocked(now)
+	// Nodes whose heartbeats wait behind their own large messages are told that the coordinator is still there.
 	s.nodes.ackDelayed(now)
 	s.jobs.retire()
+	// The jobs learn of new nodes, and of those that have become unreachable or can be reached again.
 	s.members.links.announceJoinsLocked(now)
 	s.members.links.reviewLocked(now)
 	for _, r := range s.jobs.active {
+		// Besides its tick, a job may stop having to run alone, and has its orders sent. If it waits for the nodes of
+		// an earlier coordinator, their addresses are probed. If it has ended, the delivery of its results advances.
 		s.driver.guardLocked(r, func() {
 			r.machine.Tick(now)
 			s.driver.reviewSharingLocked(r)

@@ -2,6 +2,13 @@ package coordserver
 
 // This file serves the stream between a node's agent and the coordinator. gRPC calls Server.Session for each agent.
 // Messages from the node go on to receive.go, and messages to it come from the session's queue.
+//
+// The node's first message is its hello, and the coordinator's is the welcome. In between, the coordinator dials the
+// node back at its advertised address, to check that it can be reached. The node's lease is how long it may then be
+// silent.
+//
+// A job that was loaded from an earlier coordinator begins with a takeover: it waits for its nodes to register again,
+// each with an inventory of the workers and ranges that it still has.
 
 import (
 	"context"
@@ -138,7 +145,8 @@ func (s *Server) checkHello(hello *parleyv1.Hello, by *pki.Caller) error {
 }
 
 // sendLimiter is a semaphore for orders with manifests, which may be large and go to all nodes at once. Without it,
-// heartbeat acknowledgements and Raft messages would wait for the processor until all of them are sent.
+// heartbeat acknowledgements and Raft messages would wait for the processor until all of them are sent. Those orders
+// are Prepare and Fit, whose manifests describe the job's data with its dictionaries.
 type sendLimiter chan struct{}
 
 const (
@@ -202,7 +210,8 @@ func (x *session) disown(job string) {
 }
 
 // join tells a job's machine of members, or of changes to them. A node that is too small for the job joins without its
-// roles, and one that is draining is drained at once.
+// roles, and one that is draining is drained at once. Too small means that the job has run out of memory on a node of
+// about that size, or on a larger one.
 func (r *jobRecord) join(now time.Time, nodes []*session) {
 	r.machine.Join(now, buffer.Map(nodes, func(x *session) coordinator.Member {
 		member := x.member

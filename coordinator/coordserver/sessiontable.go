@@ -1,5 +1,9 @@
 package coordserver
 
+// This file has the table of sessions, and describes their nodes for the status. A session is a node's stream to the
+// coordinator. A dial-back is the coordinator's call to a node's advertised address, which checks that it can be
+// reached. A build says which release and protocol a node runs.
+
 import (
 	"cmp"
 	"fmt"

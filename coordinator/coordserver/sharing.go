@@ -3,6 +3,12 @@ package coordserver
 // This file returns a job to the queue when it lacks memory, and says when it may start again
 // (docs/adr/0063-jobs-that-share-nodes.md). jobDriver.takeOutputLocked calls retryShortageLocked, the queue asks
 // startRules, and Server.tick calls reviewSharingLocked. suspects.go uses the same state for jobs that kill nodes.
+//
+// A shortage is a job's failure for lack of memory on a node. It names the rivals: the other jobs without which this
+// one might have fitted. If there are none, the node is too small. A slot is a place among the jobs that may run at
+// once. Endless streams, which never free theirs, have a pool of slots of their own. A job's owner is the name of the
+// token that has submitted it. Machine.Position returns the last round that a job has reached, and that of its newest
+// checkpoint.
 
 import (
 	"fmt"
@@ -187,6 +193,8 @@ func (q startRules) waitReason(r *jobRecord) string {
 		return fmt.Sprintf("it waits for memory until %s %s ended: %s", listJobs(rivals), hasOrHave(rivals), state.Reason)
 	case exclusive != nil && exclusive != r:
 		return fmt.Sprintf("it waits behind job %s, which has lacked memory beside other jobs", exclusive.id)
+	// The job was requeued. It waits for heartbeats about its last run, and until its own and its rivals' memory is
+	// freed.
 	case state.Reason != "" && (q.now.Sub(state.requeuedAt) < requeuePause || len(rivals)+len(q.stillOnNodes(r.id)) > 0):
 		return "it starts again in a moment: " + state.Reason
 	case perToken > 0 && q.jobs.runningOf(r.owner) >= perToken:
@@ -212,7 +220,8 @@ func (jd *jobDriver) reviewSharingLocked(r *jobRecord) {
 	if !r.running() || !state.Alone && len(state.Deaths) == 0 {
 		return
 	}
-	// A stream that has learned from all its rows has come as far as it can.
+	// A job that runs alone is cleared once it has a checkpoint beyond Reached. A stream that has learned from all rows
+	// that have arrived has come as far as it can, so it is cleared even if it only has Deaths.
 	if _, saved := r.machine.Position(); !r.machine.AwaitsRows() && (!state.Alone || saved <= state.Reached) {
 		return
 	}

@@ -2,6 +2,11 @@ package coordserver
 
 // This file has the calls that only read: Status and Watch for clients, and JobLog for code in the coordinator's
 // process. All of them describe a job through jobRecord.describe.
+//
+// A job that is over has an outcome, which is its report or its fault. Soon afterwards it is archived: its events and
+// its report are then only on disk, from where withDetailsLocked reads them, releasing the lock meanwhile. In a status,
+// Owner is whoever the job waits for, and Why says what for. Store says why a node waits for storage, and is usually
+// "". A job with a Task is a scoring job, which applies a model and trains none.
 
 import (
 	"cmp"
@@ -146,6 +151,7 @@ func (jd *jobDriver) statusLocked(r *jobRecord, now time.Time, detailed bool) *p
 		_ = jd.catch(r.id, describe) // the job is aborted already
 	}
 	if m.GetPhase() == string(coordinator.Saving) && m.GetStore() != "" { // it may wait for room on the disk
+		// The hint says how much room is taken by models that have no other copy.
 		m.Why += jd.jobs.onlyModelsHint()
 	}
 	return m
@@ -211,6 +217,7 @@ func (r *jobRecord) describe(config *Config, now time.Time, detailed bool) *parl
 		m.Stream = r.machine.StreamDetails()
 	}
 	if r.over {
+		// A job whose results are still being copied to its output is shown in the phase saving.
 		r.delivery.describe(m, job.Shown(r.job.Output))
 		m.Ended = r.ended.UnixMilli()
 		m.KeptUntil = r.ended.Add(config.Keep.For).UnixMilli()
@@ -232,6 +239,7 @@ func (r *jobRecord) describe(config *Config, now time.Time, detailed bool) *parl
 		m.Timing = encodeTiming(r.machine.Timing())
 		m.Report = r.outcome.GetReport()
 	}
+	// The job file was lost with a stored state that could not be loaded, so r.job is only a placeholder.
 	if r.spec == nil {
 		m.Spec = nil
 	}
@@ -252,8 +260,8 @@ func (r *jobRecord) diskSpaceWarning(config *Config) string {
 	return ""
 }
 
-// eventDigest returns the digest of the job's events. That of a job which was loaded is built on first use, so that
-// a new coordinator does not parse the events of all retained jobs.
+// eventDigest returns the digest of the job's events, which summarizes them as curves and groups. That of a job which
+// was loaded is built on first use, so that a new coordinator does not parse the events of all retained jobs.
 func (r *jobRecord) eventDigest() *report.Digest {
 	if r.digest == nil {
 		r.digest = new(report.Digest)
@@ -283,6 +291,7 @@ func scoreOf(o *parleyv1.Outcome) *parleyv1.JobScore {
 		o.GetTask() && json.Unmarshal(o.GetReport(), &evaluated) != nil {
 		return nil
 	}
+	// The main set is the test data, else the holdout, else the training data.
 	set, metrics := report.MainSet(&trained.Metrics)
 	if o.GetTask() {
 		set = plan.SetTest

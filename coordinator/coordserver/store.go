@@ -2,6 +2,11 @@ package coordserver
 
 // This file defines what is stored of a job, and works out which of it is not written yet. The storeWriter calls
 // jobRecord.nextWrite under the lock, and turns the result into a StoreChange without it. recovery.go reads the files.
+//
+// A manifest describes a dataset, and is stored packed, as compressed JSON. It only names the parts of its large
+// dictionaries, which are separate files. The outcome is an ended job's report or fault. The delivery is the copying of
+// its results to its output, which may change the state after the job's end. A node finds that output by a claim file,
+// which must stay until the delivery is stored. Watchers are the clients that follow a job's events.
 
 import (
 	"bytes"
@@ -178,6 +183,7 @@ func (p pendingWrite) change() (StoreChange, error) {
 	}
 	var outcome []byte
 	if p.outcome != nil {
+		// If the job has failed because its stored state could not be loaded, its old directory is first moved away.
 		c.SetAside = p.record.setAside
 		var err error
 		if outcome, err = proto.Marshal(p.outcome); err != nil {

@@ -3,6 +3,10 @@ package coordserver
 // This file keeps the two things that the list of jobs shows from an ended job's report besides its score: which
 // partitions it has trained on, and whether run.publish has accepted its model. jobRecord.end extracts them, and
 // jobRecord.describe shows them.
+//
+// Partitions divide a dataset by the value of a key, such as dt=2024-05-01. A plan.Window has the outermost such key,
+// with the first and last of its values that the job has read, and their number. The job's manifest, which describes
+// its data, has the window while it runs.
 
 import (
 	"encoding/json"
@@ -27,7 +31,8 @@ func summaryOf(o *parleyv1.Outcome) (s jobSummary) {
 		Window      *plan.Window
 		Publication *artifact.Publication
 	}
-	if o.GetTask() || json.Unmarshal(o.GetReport(), &report) != nil { // a job that has failed has no report
+	// A job with Task is a scoring job, whose report is of another kind. A job that has failed has no report.
+	if o.GetTask() || json.Unmarshal(o.GetReport(), &report) != nil {
 		return s
 	}
 	s.Window = report.Window
@@ -46,8 +51,9 @@ func windowOf(m *coordinator.Machine) *plan.Window {
 	return nil
 }
 
-// describeSummary adds the window and the result of run.publish to a status that has the state of the delivery already.
-// An accepted model counts as published only once it has reached the output.
+// describeSummary adds the window and the result of run.publish to a status. An accepted model counts as published only
+// once its delivery is done, which copies it from the cluster to the job's output. Until then Published stays unset.
+// The status must already reflect that delivery, which shows the job as saving while it is under way.
 func (r *jobRecord) describeSummary(m *parleyv1.JobStatus) {
 	s := r.summary
 	if !r.over {

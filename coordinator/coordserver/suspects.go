@@ -5,6 +5,11 @@ package coordserver
 // its successor reports that the process has died while the machine went on. Machines that are taken away raise no
 // suspicion. Jobs that are blamed together repeatedly then run one at a time, and one that keeps killing nodes alone
 // fails.
+//
+// A successor is the process that is started in the place of a dead node, at the same address. The verdicts are kept in
+// each job's sharingState. Alone there keeps other jobs from starting while this one waits or runs, and Suspect says
+// that deaths are the reason. Rivals must have left the nodes before it starts again. Reached is the round beyond which
+// it must write a checkpoint to be cleared.
 
 import (
 	"fmt"
@@ -52,13 +57,17 @@ func (jd *jobDriver) suspectsLocked(x *session) (all []suspect) {
 	}
 	for _, r := range jd.jobs.active {
 		jd.guardLocked(r, func() {
+			// A stream that waits for new rows is doing nothing that could kill a node.
 			if !r.running() || r.machine.AwaitsRows() {
 				return
 			}
+			// reached is the job's last round, and saved that of its newest checkpoint. It goes on from the latter if
+			// the node had a range without a ready replica.
 			reached, saved := r.machine.Position()
 			death := nodeDeath{At: time.Now(), Round: reached}
 			involved := true
 			if x != nil {
+				// The job had a part on the node if it had memory there at the last heartbeat, or has work there.
 				death.Bytes, involved = x.jobMemory[string(r.id)]
 				_, works := r.machine.Placement().Loads()[x.member.Node]
 				involved = involved || works

@@ -4,6 +4,14 @@ package coordserver
 // dials each node back at its advertised address. It passes the results and the nodes' own reports to a
 // reachability.Table, and tells the jobs and the nodes what that has decided. membership calls it when a session begins
 // or ends, and Server.tick calls reviewLocked.
+//
+// A node that the table has left out stays a member, but its jobs treat it as failed: member.Unreachable then has the
+// reason, and is otherwise "". The absent nodes are those that are left out or were recently lost. All nodes are told
+// of them, so that they do not wait for them. To announce a node is to tell the jobs' machines of it. A new session is
+// unchecked until its first dial-back has ended, and is announced only then.
+//
+// Home marks the coordinator's own node. A node with OtherRules runs a release that trains differently, so its roles do
+// not count.
 
 import (
 	"context"
@@ -89,6 +97,8 @@ func (w *linkWatcher) joinLocked(now time.Time, x *session) {
 	if len(w.sentAbsent.GetAddresses()) > 0 {
 		x.tellAbsent(w.sentAbsent)
 	}
+	// The inventory has the work that the node still has for jobs which this coordinator is taking over from an earlier
+	// one.
 	x.unchecked = w.dialsBack(x) && len(x.inventory) == 0
 	if !x.unchecked {
 		w.admitLocked(now, x)
@@ -174,6 +184,7 @@ func (w *linkWatcher) dialBack(ctx context.Context, x *session) (failed bool) {
 		failure = new(decodeLinkFailure(result))
 	}
 	now := w.nowLocked()
+	// A new node has no work to lose, so its first failure counts at once. Those of others must last for a while.
 	w.nodes.reach.DialedBack(now, x.member.Node, failure, x.unchecked)
 	if x.unchecked {
 		if failure != nil {
@@ -244,8 +255,9 @@ func (x *session) tellAbsent(absent *parleyv1.Absent) {
 	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Absent{Absent: absent}})
 }
 
-// condition says whether load may explain a timeout of the node. x is nil for a coordinator whose own node has not
-// registered.
+// condition says whether load may explain a timeout of the node. Timeouts between Quiet nodes soon count as a broken
+// link, and those of a Busy one only after much longer. For a Silent one, its lease decides. x is nil for a coordinator
+// whose own node has not registered.
 func (x *session) condition(now time.Time) reachability.Condition {
 	if x == nil {
 		return reachability.Quiet
@@ -254,6 +266,7 @@ func (x *session) condition(now time.Time) reachability.Condition {
 	if x.idle {
 		late = lateIdle
 	}
+	// overload has the node's longest recent silence, and when that ended.
 	wasLate := x.overload.silence > lateIdle && now.Sub(x.overload.ended) <= overloadMemory
 	switch {
 	case now.Sub(x.heartbeat.last) > late:

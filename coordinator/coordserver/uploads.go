@@ -2,6 +2,10 @@ package coordserver
 
 // This file deals with uploads: the files that nodes hold for a job whose data or output they cannot reach themselves
 // (docs/adr/0047-uploads.md). Nodes call UploadsInUse before they evict any.
+//
+// A job's Uploads has names for them. Inputs has the uploaded data and models, by job key. Checkpoints names the
+// directory in which the nodes keep the job's checkpoints if they share no storage, and is otherwise "". An ended job
+// still needs those if it has failed or was stopped, and has a checkpoint (hasOnlyCheckpoint).
 
 import (
 	"cmp"
@@ -13,7 +17,8 @@ import (
 )
 
 // UploadsInUse lists the uploads of the jobs that are queued or running, which trainers must not evict, and the
-// checkpoints from which ended jobs can be resumed.
+// checkpoints from which ended jobs can be resumed. It fails unless this coordinator is the leader, since another one
+// has no jobs, and its empty list would let everything be evicted.
 func (s *Server) UploadsInUse(ctx context.Context, _ *parleyv1.UploadsInUseRequest) (*parleyv1.UploadsInUseReply, error) {
 	s.awaitRecovery(ctx)
 	s.mu.Lock()

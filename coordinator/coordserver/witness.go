@@ -3,6 +3,10 @@ package coordserver
 // This file keeps a node whose heartbeats are stuck on a saturated link, as long as other nodes receive its data.
 // Server.tick finds the silent nodes, the coordinator names them in its acknowledgements, and each node says in its
 // next heartbeat when it last heard them. membership.leaseExpiredLocked then asks session.witnessed.
+//
+// A lease is how long a node may be silent before it counts as failed: by default 1.5 s for a trainer, and 13 s for a
+// node under load (loadedLease). A session's heartbeat.last is when the coordinator last had a message from the node,
+// and its heardAt when another node last had a byte from it.
 
 import (
 	"slices"
@@ -25,6 +29,7 @@ const (
 )
 
 // findSilent notes the nodes about which the others are asked until the next tick: those that have been silent longest.
+// A node whose message is waiting to be handled is not silent.
 func (t *sessionTable) findSilent(now time.Time) {
 	t.silent = t.filter(func(x *session) bool {
 		return !x.idle && now.Sub(x.heartbeat.last) > askAfter && !x.messagePending.Load()
@@ -59,8 +64,8 @@ func (t *sessionTable) noteHeard(now time.Time, heard map[string]int64) {
 	}
 }
 
-// witnessed reports whether another node has heard this one so recently that it outlasts a lease. That holds for at
-// most protocol.MaxSilence after its own last message.
+// witnessed reports whether another node has heard this one within its lease, and within heardFor. That holds for at
+// most protocol.MaxSilence, a minute, after its own last message.
 func (x *session) witnessed(now time.Time, lease time.Duration) bool {
 	return now.Sub(x.heardAt) <= min(lease, heardFor) && now.Sub(x.heartbeat.last) <= protocol.MaxSilence
 }

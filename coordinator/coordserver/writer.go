@@ -1,5 +1,12 @@
 package coordserver
 
+// This file writes changes to the job store. A job is dirty while it may have changes that no write has captured, and
+// jobRecord.written says what has been handed to the store. The roster is the list of the current and the lost nodes.
+//
+// Some things wait for a write, because the next coordinator must know of them: certain orders, such as those that end
+// a job on its nodes, and in a Raft group the events and the outcome that clients may see (jobRecord.committed).
+// leadership.term changes with each election, and is unrelated to the terms of workers.
+
 import (
 	"sync"
 	"time"
@@ -59,7 +66,8 @@ func (w *storeWriter) writeAll(urgent bool) (failed error) {
 	for _, p := range list {
 		w.store.writing.Lock()
 		c, err := p.change()
-		if err == nil { // first, so that a stored manifest always has its parts
+		// The parts of large dictionaries go first, so that a stored manifest of data never names one that is missing.
+		if err == nil {
 			err = w.store.commitParts(p.job, p.parts, commit)
 		}
 		if err == nil {
@@ -145,6 +153,8 @@ func (w *storeWriter) finishWrite(p pendingWrite, err error) {
 		w.driver.markDirtyLocked(r)
 		time.AfterFunc(rewriteAfter, w.store.wake)
 	}
+	// The written state says that the job's results are in its output. So the claim file there, by which the next
+	// coordinator would find that output and deliver again, may go.
 	if p.delivered && (err == nil || !w.replicated()) {
 		r.delivery.removeClaim(r)
 	}
