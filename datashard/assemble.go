@@ -20,6 +20,11 @@ import (
 
 // This file has the last step of a scan, which Scanner.Scan and Scanner.Assemble share. It joins the scans of all
 // splits into a manifest: the description of the dataset's files, rows, shards and columns that all nodes work from.
+//
+// A split is a part of a file that one trainer, its holder, has decoded. Its scan (rowindex.Scan) has the header of the
+// file, and the counts and the hash of its rows. The scan has no header if the split could not be read by itself. Lines
+// and rows differ: a line may have no row, and a quoted csv row may have several lines. Rows that data.where excludes
+// count as Filtered, and lines of Vowpal Wabbit (vw) text without a label as Unlabelled. Neither are among the Rows.
 
 // assemble makes the manifest from the scans of all splits, and sets the scanner's schema. holder is the address of
 // this process, which becomes the holder of any split that it has to scan again.
@@ -35,17 +40,20 @@ func (sc *Scanner) assemble(ctx context.Context, splits []plan.Split, all *unitS
 	if err := sc.listing.checkFiltered(m, scans); err != nil {
 		return nil, err
 	}
+	// jsonl has no header, so its columns are the fields that the scans have found in its lines.
 	fields := sc.listing.headerReader().FieldsOf(all.Fields, len(sc.listing.keyNames))
 	if err := sc.setSchema(ctx, headers, fields); err != nil {
 		return nil, err
 	}
+	// In a dataset of documents each file is a row. If there are no rows because files were skipped, the error says so.
 	if skipped := sc.schema.documentWarnings(); m.Rows+m.Filtered == 0 && skipped != nil {
 		return nil, document.EmptyError(sc.source.Path, skipped)
 	}
 	if err := sc.source.checkRows(m); err != nil {
 		return nil, sc.listing.lake.ExplainNoRows(err)
 	}
-	// The label counts of the first scan are complete, since a rescan of these formats only serves to report an error.
+	// The scan of libsvm and vw text also counts the labels. The counts of the first scan are complete, since a rescan
+	// of these formats only serves to report an error.
 	if sc.schema.format.Name == "libsvm" || sc.schema.format.Name == "vw" {
 		if len(splits) != len(firstSplits) {
 			return nil, param.Errorf(param.Corrupt, "%s: has changed while it was scanned: do not modify it while a "+
@@ -76,6 +84,8 @@ func (sc *Scanner) completeManifest(ctx context.Context, m *plan.Manifest) (*Sca
 	m.Warnings = append(m.Warnings, sc.schema.warnings()...)
 	m.Warnings = append(m.Warnings, datastats.UnmatchedKeys(sc.source.Labels, sc.decoder.UnmatchedKeys())...)
 	m.Warnings = append(m.Warnings, sc.listing.warnOfEmptyPartitions(m)...)
+	// These record which data was read: the version of a Delta or Iceberg table, the range of key=value directories,
+	// and an identifier of the files that were chosen among those.
 	m.Table = sc.listing.lake.PlanVersion()
 	m.Window = sc.listing.Window()
 	m.Pin = sc.listing.partitions.pin
@@ -120,6 +130,7 @@ func (l *Listing) addSplits(m *plan.Manifest, scans []rowindex.Scan) []*filehead
 	for i, scan := range scans {
 		s := &m.Splits[i]
 		f := &m.Files[s.File]
+		// The first split of a file begins the file's entry.
 		if s.Part == 0 {
 			*f = plan.File{Path: l.files[s.File].Path, Stored: l.files[s.File].Stored,
 				HeaderCRC32C: scan.Header.CRC, Quotes: uint8(scan.Quotes), Header: distinct.Add(scan.Header)}
@@ -136,6 +147,7 @@ func (l *Listing) addSplits(m *plan.Manifest, scans []rowindex.Scan) []*filehead
 		m.Rows += scan.Rows
 		m.Unlabelled += scan.Unlabelled
 		m.Filtered += scan.Filter.Excluded
+		// One libsvm row with the feature id 0 shows that the ids count from 0. ZeroRows counts such rows.
 		m.ZeroBased = m.ZeroBased || scan.ZeroID
 		m.ZeroRows += scan.ZeroRows
 		hash.Join(scan.Hash, scan.Rows)
@@ -159,7 +171,8 @@ func (s *Source) checkRows(m *plan.Manifest) error {
 	return noRowsError(s.Path)
 }
 
-// checkFiltered rejects a condition (Source.Where) with a column that no file has, or that no row meets.
+// checkFiltered rejects a condition (Source.Where) with a column that no file has, or that no row meets. Filter.Has[i]
+// of a scan says whether its file has the i-th column that the condition names.
 func (l *Listing) checkFiltered(m *plan.Manifest, scans []rowindex.Scan) error {
 	if l.where == nil || m.Rows+m.Filtered == 0 {
 		return nil
@@ -173,6 +186,8 @@ func (l *Listing) checkFiltered(m *plan.Manifest, scans []rowindex.Scan) error {
 }
 
 // repeatWarnings returns the warnings about headers within the files of a manifest, given the scans of its splits.
+// Repeats has the lines of a split that equal the csv header, or have its names in another order. They count from 1
+// within the split, and 0 means that there is none.
 func repeatWarnings(m *plan.Manifest, scans []rowindex.Scan) (all []param.Warning) {
 	var count int64
 	var first string     // the place of the first repeated header

@@ -14,17 +14,23 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// This file reads samples of the rows as a trained model sees them, with the values of its input columns. Its main use
-// is the drift baseline: histograms of the training data, which a model stores so that new data can be compared with
-// it. The sample from which features are scaled is in sample.go.
+// This file reads samples of the rows together with the parsed values of the model's input columns (Batch.Inputs),
+// before these become features. Its main use is the drift baseline: histograms of the training data, which a model
+// stores so that new data can be compared with it. One trainer calls Baseline after the preprocessing has been fitted.
+// Reports on a trained model call ReadSample. The sample from which features are scaled is in sample.go.
+//
+// A sample consists of pieces, each of which is some consecutive rows. Rows are stored and read in blocks of many, so a
+// short piece costs about as much as a block. Sparse rows, such as libsvm, have numbered features instead of input
+// columns.
 
 // SamplePieces is the maximum number of batches in ReadSample. More pieces represent sorted data better, but each reads
 // a block of its own.
 const SamplePieces = 256
 
-// ReadSample reads about the given number of rows in parallel. It takes a run from a random position in each of
-// SamplePieces equal parts, so that sorted data is represented. each is called concurrently with the part's number, its
-// batch (with Inputs, and Raw if raw is set), and the indices of the valid rows.
+// ReadSample reads about the given number of rows in parallel. It cuts the data into up to SamplePieces equal parts, so
+// that sorted data is represented, and takes a piece from a pseudorandom but fixed position in each. each is called
+// concurrently with the piece's number, its batch, and the indices of the valid rows. The batch has Inputs, and if raw
+// is set also Raw, the unparsed cells of the same columns.
 func (l *Loader) ReadSample(ctx context.Context, rows int64, raw bool,
 	each func(piece int, b *Batch, good []int)) error {
 	return l.readSample(ctx, rows, 1, func(r *BatchReader) { r.raw = raw }, each)
@@ -41,7 +47,9 @@ func (l *Loader) readSample(ctx context.Context, rows, pieceRows int64, setUp fu
 	}
 	var readers sync.Pool
 	calls := runtime.GOMAXPROCS(0)
-	if l.distributed { // parse some rows while other trainers prepare the next ones
+	// If other trainers hold the rows, some calls wait for them while the rest parse. The bounds trade that overlap
+	// against the memory of a reader for each call.
+	if l.distributed {
 		calls += max(3, min(l.options.Trainers(), 12))
 	}
 	return parallel.TryAtOnce(ctx, int(pieces), calls, func(ctx context.Context, i int) (err error) {
@@ -50,6 +58,7 @@ func (l *Loader) readSample(ctx context.Context, rows, pieceRows int64, setUp fu
 			if r, err = l.NewBatchReader(); err != nil {
 				return err
 			}
+			// A sample needs no pass-through columns (Source.Keep), but always needs Batch.Inputs.
 			r.keep = nil
 			r.batch.Cells.Columns = nil
 			r.observeInputs()
@@ -58,7 +67,7 @@ func (l *Loader) readSample(ctx context.Context, rows, pieceRows int64, setUp fu
 		defer readers.Put(r)
 		first, end := int64(i)*m.Rows/pieces, int64(i+1)*m.Rows/pieces
 		n := min(end-first, (rows+pieces-1)/pieces)
-		// The run begins at a position that a hash of its number gives, so that the sample is always the same.
+		// The piece begins at a position that a hash of its number gives, so that the sample is always the same.
 		first += int64(linalg.Mix(uint64(i)+1) % uint64(end-first-n+1))
 		b, err := r.Read(ctx, first, n)
 		if err != nil {
@@ -105,8 +114,8 @@ const (
 	// baselinePieceRows is the fewest rows of a piece of the sample. Each piece reads a whole block, however few it
 	// takes.
 	baselinePieceRows = 16
-	// baselineMostValues lets very wide tables have down to a quarter of baselineLeastRows, since a value takes some 30
-	// bytes.
+	// baselineMostValues lowers the rows of a very wide table below baselineLeastRows, since a value takes some 30
+	// bytes. A quarter of baselineLeastRows are read in any case, even if they have more values than this.
 	baselineMostValues = 1 << 23
 )
 
@@ -117,7 +126,8 @@ func (l *Loader) Baseline(ctx context.Context) ([]byte, error) {
 	if m.Sparse && (m.Hashed || l.source.Spec.Hash != nil) {
 		return nil, nil
 	}
-	// The fit has counted the categories of some columns in all rows. The sample leaves those out.
+	// The fit has counted the categories of some columns in all rows, and left these histograms in m.Baseline. The
+	// sample leaves those columns out.
 	counted, err := drift.Decode(m.Baseline)
 	if err != nil {
 		return nil, param.Errorf(param.Invalid, "%s: the manifest's baseline: %w", l.source.Path, err)
@@ -134,6 +144,7 @@ func (l *Loader) Baseline(ctx context.Context) ([]byte, error) {
 	}
 	var adding sync.Mutex // the order of the rows does not matter
 	builder := drift.NewBuilder(counted)
+	// An input with a Dictionary is one whose categories the model lists. Skip saves looking them up.
 	skipCounted := func(r *BatchReader) {
 		for i := range r.batch.Inputs {
 			if in := &r.batch.Inputs[i]; in.Dictionary && builder.HasCounted(in.Name) {
@@ -142,6 +153,8 @@ func (l *Loader) Baseline(ctx context.Context) ([]byte, error) {
 		}
 	}
 	err = l.readSample(ctx, rows, baselinePieceRows, skipCounted, func(_ int, b *Batch, good []int) {
+		// Unrelated to the variable counted, m.Counted says that a row's weight is the number of equal rows that it
+		// stands for. The histograms take no weights, so such rows are repeated.
 		if m.Counted {
 			good = repeatByCount(b, good, share)
 		}

@@ -20,6 +20,11 @@ import (
 // This file reads rows for a trained model: for predictions, evaluations and drift. Unlike Loader.Load, which serves
 // training, a BatchReader caches nothing, reports bad rows instead of failing, and also returns raw cells. It reads a
 // batch run by run; a rowRun is some consecutive rows of one file.
+//
+// The feature extractor (feature.Applier, a parser's applier) applies the model's fitted preprocessing to cells. It is
+// nil if sparse rows, such as libsvm, are used unchanged. The model's inputs are the columns that it makes features of.
+// Kept columns (Source.Keep), such as an id, are those that the caller wants back as they are, beside the features.
+// Rows are typed if they come in binary blocks of columns, as from Parquet, and not as lines of text.
 
 // Batch is consecutive rows of a dataset, as a trained model reads them.
 type Batch struct {
@@ -29,7 +34,8 @@ type Batch struct {
 	// datetime column has the kind Text in a batch where some value does not fit its usual kind. All cells of a row
 	// that cannot be split into columns are missing.
 	Cells table.Batch
-	// Inputs has the parsed values of the model's input columns, if Source.Evaluation or Source.Like is set.
+	// Inputs has the parsed values of the model's input columns. It is filled for an evaluation (Source.Evaluation),
+	// for a segment of a stream (Source.Like), and by ReadSample.
 	Inputs []feature.InputValues
 	// Raw has the unparsed cells of the same columns, if ReadSample is called with raw set.
 	Raw table.Batch
@@ -178,10 +184,12 @@ func (r *BatchReader) countBlank(run rowRun) {
 		b.Skipped += count
 		b.FirstSkipped = cmp.Or(b.FirstSkipped, fmt.Sprintf("%s:%d", run.file.Path, first))
 	}
-	// Lines that were skipped between the header and the first row belong to no run, so they are counted here. They
-	// may be headers instead, which have a warning of their own.
+	// If the data repeats its header, lines that were skipped before the first row may be such headers, which have a
+	// warning of their own.
 	isRepeat := func(w param.Warning) bool { return w.Code == RepeatedHeaderWarning }
 	repeats := slices.ContainsFunc(p.manifest.Warnings, isRepeat)
+	// Lines that were skipped between the header and the first row belong to no run, so they are counted here.
+	// layout.Lines is the number of lines up to the end of the header.
 	if next := run.layout.Lines + 1; run.atFileStart && run.line > next && !repeats {
 		skipped(next, run.line-next)
 	}
@@ -215,6 +223,7 @@ func (r *BatchReader) appendCells(run rowRun) error {
 // appendColumn appends the first rows cells of src to dst, whose current length is before. If their kinds differ, both
 // become text.
 func appendColumn(dst *table.Column, before int, src *table.Column, rows int) {
+	// Expand undoes a dictionary encoding, so that each row has a cell of its own.
 	src.Expand()
 	if before == 0 {
 		*dst = table.Column{Kind: src.Kind, Zone: src.Zone, Text: dst.Text[:0], Start: dst.Start[:0], End: dst.End[:0],
@@ -226,6 +235,7 @@ func appendColumn(dst *table.Column, before int, src *table.Column, rows int) {
 		src = &text
 	}
 	dst.Missing = appendFlags(dst.Missing, before, src.Missing, rows)
+	// Plain marks the text cells that were numbers in JSON, and so have a decimal point in any locale.
 	if dst.Plain != nil || src.Plain != nil {
 		dst.Plain = appendFlags(dst.Plain, before, src.Plain, rows)
 	}

@@ -16,6 +16,14 @@ import (
 // This file sets up the caches of a Loader, which Scanner.Loader does once. Parsed rows are cached in blocks of
 // consecutive shards, in memory and optionally on disk (Options.Blocks). Here are the size of a block, the size of the
 // memory cache, and the keys under which blocks are found again.
+//
+// A block here is unrelated to coded blocks, and to the blocks in which typed rows (those of Parquet and Arrow files)
+// are stored. The holder of a split, a part of a file, is the trainer that has decoded it. The transform is the fitted
+// preprocessing, which gives a row about one nonzero for each of its features. The data hash (Manifest.SHA256) covers
+// the rows as the files have them. Quarantined rows are bad rows that the job tolerates and skips.
+//
+// sizeCache sets two flags: distributed says that several trainers share the rows, and bypassCache that the memory
+// cache would not pay.
 
 // shardsOfBlock returns how many shards are parsed and cached together as a block: the smallest power of two, up to
 // plan.UnitShards, that gives blocks of at least blockBytes. dataBytes is the size of the dataset. The result is 1 if
@@ -29,6 +37,7 @@ func (l *Loader) shardsOfBlock(dataBytes, blockBytes int64) int {
 	}
 	m := l.manifest
 	n := 1
+	// A block of n shards has about dataBytes*n/len(m.Shards) bytes. plan.UnitShards is 64.
 	for n < plan.UnitShards && dataBytes*int64(n) < blockBytes*int64(len(m.Shards)) {
 		n *= 2
 	}
@@ -61,10 +70,10 @@ func (l *Loader) sizeCache(blockBytes int64) {
 	}
 	l.memoryCache = rowcache.New(limit)
 	l.shardsPerBlock = l.shardsOfBlock(dataBytes, blockBytes)
-	// For a single pass, typed rows are converted faster than they are cached, unless shards are tiny.
+	// For a single pass, typed rows are converted faster than they are cached. Tiny shards are the exception, since
+	// reading a shard reads the whole typed blocks, of format.BlockRows rows, that it overlaps.
 	if l.source.ReadOnce && l.schema.format == format.Typed && plan.ShardRows(l.manifest.Rows) >= format.BlockRows/2 {
 		l.diskCache = nil
-		// A trainer parses about the share of one holder. If that is over twice the limit, most loads would miss.
 		l.bypassCache = true
 		l.shardsPerBlock = 1
 	}
@@ -81,7 +90,9 @@ func (l *Loader) TextBytes() (n int64) {
 // computeContentKey hashes everything that the parsed rows depend on.
 func (l *Loader) computeContentKey() string {
 	m := l.manifest
-	// The names and the order of the fields are part of the key.
+	// The names and the order of the fields are part of the key. Generation is the version of the caches' contents.
+	// Hashed is the number of columns that feature ids are hashed to, and ZeroBased says that these ids count from 0.
+	// Unpacked is the format to which binary files are decoded, and Weighted says that its rows have weights.
 	return panics.Must(cachekey.Of(struct {
 		Generation int
 		Data       string
@@ -117,7 +128,7 @@ func (l *Loader) computeContentKey() string {
 // order of its columns. It is part of the cache key.
 type layoutKey struct {
 	Rows  int64             // in the file, which tells the rows that the other fields apply to
-	Order []int             // as in fileLayout.order
+	Order []int             // the position in its rows of each column of the dataset; nil if they are in order
 	Keys  []string          // the values of its partition keys
 	Zones map[string]string `json:",omitempty"` // the time zones of its columns, by name
 }
@@ -144,8 +155,8 @@ func (l *Loader) blockCacheKey(bad []int64) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// withDeclaredTypes adds the declared types to the parts of a cache key, since the data hash takes 1 and 1.0 for the
-// same.
+// withDeclaredTypes adds the column types that the files declare to the parts of a cache key. The fit of a user's own
+// model depends on them, but the data hash takes 1 and 1.0 for the same.
 func (s *Schema) withDeclaredTypes(parts ...any) []any {
 	for _, l := range s.distinct {
 		if len(l.Unpacked.Declared) > 0 {

@@ -11,6 +11,10 @@ import (
 
 // This file gives access to the raw cells of a dataset, before any features are made of them, and to the place of a row
 // in its file. Profiles, conversions and error messages use it.
+//
+// Rows arrive in runs (rowRun), which are consecutive rows of one file. A rowParser parses a run into its field table,
+// a table.Batch of columns. A column holds text, numbers or times, and may be dictionary-encoded until Expand gives
+// each row a cell of its own. The batch lists the rows that could not be parsed in Bad.
 
 // Cells calls each with the wanted columns (positions in Schema.Columns) of all rows, as text and in order. first is
 // the position of the batch's first row. A batch is valid during the call.

@@ -10,15 +10,21 @@ import (
 	"parley/internal/rows/coded"
 )
 
-// This file loads the rows of a table as coded blocks, in which each column is stored as its distinct values and a
-// short code for each row (docs/adr/0059-coded-blocks.md). Full-batch methods, which read all rows in every pass, use
-// these instead of the sparse rows of Loader.Load.
+// This file loads the rows of a table as coded blocks (docs/adr/0059-coded-blocks.md). A coded block has the features
+// of consecutive shards as fields. A field gives each row at most one nonzero, and usually stores its distinct values
+// once and a short code for each row. Full-batch methods read all rows in every pass, so package trainer calls
+// BlockRows and LoadBlock for them, instead of taking the sparse rows of Loader.Load.
+//
+// The transform is the fitted preprocessing. A run is some consecutive rows of one file. Quarantined rows are bad rows
+// that the job tolerates, and that the manifest lists.
 
-// maxCodedCells bounds the rows times the features of a coded block, and so the memory in which it is built.
+// maxCodedCells bounds the rows times the features of a coded block, and so the memory in which it is built. A block of
+// a single shard may exceed it.
 const maxCodedCells = 1 << 22
 
-// BlockRows returns the most rows that LoadBlock takes, which are at least those of a shard. It is 0 for data that has
-// no coded blocks, such as text and sparse rows. It depends only on the job and its features.
+// BlockRows returns the most rows that LoadBlock takes, which are at least those of a shard. It depends only on the job
+// and its features. It is 0 for data that has no coded blocks: free text and sparse rows, whose features are not
+// fields, and rankings (data.group), since LoadBlock does not read the rows' groups.
 func (l *Loader) BlockRows() int64 {
 	if l.transform == nil || !l.transform.HasFields() || l.source.Spec.Group != "" {
 		return 0
@@ -39,8 +45,11 @@ func (l *Loader) featureCells() int64 { return l.manifest.Rows * int64(l.transfo
 // ExpectsBlocks reports whether training will probably use LoadBlock, so that there is no point in caching shards for
 // it.
 func (l *Loader) ExpectsBlocks() bool {
-	// A dense table also counts as large if the sample, which would be cached, has less than half of it.
+	// Trainers use coded blocks from plan.CodedRows rows on, and may do so for a smaller dense table. The sample from
+	// which features are scaled has up to sampleNonzeros values. If that is at least half of a dense table, caching the
+	// sample's shards is still taken to be worthwhile.
 	large := l.manifest.Rows >= plan.CodedRows || l.isDense() && l.featureCells() > 2*sampleNonzeros
+	// InOrder says that training will read long stretches of rows, as full-batch methods do.
 	return l.source.InOrder && large && l.BlockRows() > 0
 }
 
@@ -52,6 +61,8 @@ func (l *Loader) LoadBlock(ctx context.Context, shards []plan.Shard) (*coded.Blo
 	r := l.parsers.Get().(*rowParser)
 	defer l.parsers.Put(r)
 	r.builder.Reset()
+	// If training reads each row only once, the builder leaves numbers uncoded, since coding pays only over several
+	// passes.
 	r.builder.ReadOnce = l.source.ReadOnce
 	for some := range slices.Chunk(shards, l.shardsPerRead(len(shards))) {
 		if err := l.locator.eachParsedRun(ctx, r, some, r.applier.Want(), l.addFields); err != nil {
@@ -61,6 +72,7 @@ func (l *Loader) LoadBlock(ctx context.Context, shards []plan.Shard) (*coded.Blo
 	first, rows := rowSpan(shards)
 	block := r.builder.Finish()
 	block.FirstRow = first
+	// Under data.split each row also needs its fold, which says whether it is held out.
 	if l.manifest.Folds == nil {
 		return block, nil
 	}
@@ -85,8 +97,9 @@ func (l *Loader) addFields(r *rowParser, run rowRun) error {
 	return nil
 }
 
-// shardsPerRead returns how many of n consecutive shards are read together. Text is parsed in parts that fit into the
-// processor's cache. Typed blocks are not aligned with shards, so all are read at once.
+// shardsPerRead returns how many of n consecutive shards are read together. Lines of text, such as csv, are parsed as
+// many shards at a time as Load caches together, which fit into the processor's cache. Typed rows, those of Parquet and
+// Arrow files, are stored in pieces that are not aligned with shards, so all are read at once.
 func (l *Loader) shardsPerRead(n int) int {
 	if l.schema.format == format.Typed {
 		return n

@@ -15,6 +15,11 @@ import (
 // This file decides, right after the scan, what the weights of the rows mean. They may be counts, so that a row stands
 // for that many equal observations, as after GROUP BY. Package expansion then repeats such rows
 // (docs/adr/0045-counts.md).
+//
+// node/agent calls DetectCounts on the trainer that has assembled the manifest. The evidence comes from a
+// datastats.Grouping, which compares the rows of a sample. It is Whole if the weights are whole numbers and not all
+// equal. It is Aggregated if the rows also look like the result of GROUP BY over features and label. Its Invalid is a
+// weight that cannot be a count, or empty.
 
 const (
 	// countsSampleRows is the size of the sample in which rows are compared. It bounds the time and the memory of that.
@@ -31,6 +36,8 @@ var indexNames = []string{"", "id", "index", "unnamed: 0"}
 // data.weight. If that says that they are, a sampled weight that is no count is an Invalid error.
 func (s *ScanResult) DetectCounts(ctx context.Context, w *job.Weight) error {
 	m := s.Manifest
+	// Counts is data.weight.counts, which is nil if the job leaves it open. Map is data.weight.map, which assigns the
+	// weights to the values of a column.
 	if w.Counts != nil && !*w.Counts || w.Map != nil { // the job has ruled counts out
 		return nil
 	}
@@ -57,6 +64,8 @@ func (s *ScanResult) DetectCounts(ctx context.Context, w *job.Weight) error {
 // aggregated, as by GROUP BY. weight is the name of the weight column.
 func (s *ScanResult) sampleGrouping(ctx context.Context, weight string) (*datastats.Grouping, error) {
 	m := s.Manifest
+	// The schema's plan is the job's features, bound to the columns. Want has the positions of all columns that it
+	// reads.
 	want := s.schema.plan.Want()
 	label := s.schema.plan.LabelColumn()
 	g := datastats.NewGrouping()

@@ -12,6 +12,11 @@ import (
 // This file runs the scan and all passes of the fit in one process, for commands and tests that have no cluster. A job
 // does the same steps with the coordinator and its trainers. The rows are read in units, which are fixed groups of
 // shards, and the datastats.Collector that merges their statistics is called the findings.
+//
+// The scan counts the rows, and gives the first manifest. The fit reads all rows to learn the preprocessing, such as
+// column types, categories and means, and gives the final one. A Fitter reads the rows as the manifest says, so each
+// further pass gets a manifest with what the earlier ones have found. data.split divides the rows into folds, for
+// training or held out, by the values of some columns. Its boundaries must be known before the fit.
 
 // Describe scans and fits the dataset in this process, and returns the loader of the final manifest. The errors are
 // those of Scan, and *datastats.QualityError if the data violates data.quality.
@@ -55,13 +60,16 @@ func (sc *Scanner) Findings(ctx context.Context, like *plan.Manifest) (*plan.Man
 	if err != nil {
 		return m, findings, err
 	}
-	// If some columns turn out to have another notation, such as decimal commas, a second pass reads them that way.
+	// If some columns turn out to have another type or notation, such as decimal commas, a second pass reads them that
+	// way. m.Read is nil until that is settled. The pass also learns which columns have markers among their numbers or
+	// times, and which labels differ only in case.
 	if read, fits := findings.Readings(); !fits && m.Read == nil {
 		m.Read = read
 		m.Marked, m.CaseVariants = findings.NextPass()
 		findings, err = sc.fitAll(ctx, m)
 	}
-	// The statistics of training data may ask for further passes. AfterSurvey returns the manifest of the next one.
+	// A pass over training text may have been only a survey, which counts terms to choose stop words, stems and
+	// phrases. AfterSurvey then returns the manifest of the next pass, and otherwise nil.
 	for like == nil && err == nil {
 		var next *plan.Manifest
 		if next, err = findings.AfterSurvey(m); next == nil {
@@ -84,6 +92,7 @@ func (sc *Scanner) fitAll(ctx context.Context, m *plan.Manifest) (*datastats.Col
 		return nil, err
 	}
 	fit := func(ctx context.Context, u plan.Unit) (*datastats.UnitStats, error) {
+		// The limit is the number of bad rows that a unit describes.
 		return f.Fit(ctx, u, datastats.Limit(sc.source.Spec))
 	}
 	return findings, mergeUnits(ctx, m.FitUnits(), findings.Add, fit)

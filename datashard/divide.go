@@ -15,6 +15,9 @@ import (
 // This file divides the files of a listing into splits: the parts that one trainer can decode by itself, such as a
 // compressed file, a byte range of plain text, or some row groups of a Parquet file (docs/adr/0009-splits.md). The
 // division is a guess from the beginning of a file. If the scan proves it wrong, finalSplits undoes it.
+//
+// Scanner calls Divide when it reads a dataset alone, and node/agent when trainers share the scan. A file's Stored is
+// its size in bytes as it is stored, compressed or not, or 0 if that is unknown. Its Object is nil if it is local.
 
 const (
 	// maxSplits bounds the splits that files are divided into, and so the size of the manifest and the number of scans.
@@ -32,10 +35,12 @@ const (
 // footers of some large files.
 func (l *Listing) Divide(ctx context.Context) (*plan.Manifest, error) {
 	total := l.StoredBytes()
+	// size is the desired size of a split, in stored bytes.
 	size := max(l.sizes.Split, total/maxSplits)
 	parts := slices.Repeat([]int{1}, len(l.files))
 	byRows := make([]bool, len(l.files))
-	// Groups of documents, excerpts and files with a query file are always read as a whole.
+	// Three kinds of entries are never divided: a group of documents, which are files of one row each; a file of which
+	// only an excerpt (Runs) is read; and a libsvm file whose group sizes are in a second file (Queries).
 	var large []int
 	for i, f := range l.files {
 		if f.Stored > max(size, total/dividedShare) && f.Documents == nil && f.Runs == nil && f.Queries == nil {
@@ -44,7 +49,8 @@ func (l *Listing) Divide(ctx context.Context) (*plan.Manifest, error) {
 	}
 	err := parallel.Try(ctx, len(large), func(ctx context.Context, i int) error {
 		f := &l.files[large[i]]
-		// A file that is larger than the share of one decoder would keep the others waiting.
+		// Decoders is how many splits all trainers together can decode at a time. A file that is larger than the share
+		// of one decoder would keep the others waiting.
 		exceedsShare := f.Stored*int64(l.options.Decoders) > total
 		parts[large[i]], byRows[large[i]] = l.partsOf(ctx, f, int((f.Stored+size-1)/size), exceedsShare)
 		return nil
@@ -89,12 +95,14 @@ func (l *Listing) partsOf(ctx context.Context, p *location.File, wanted int,
 		return 1, false
 	case l.format.Name == "parquet":
 		// A part that is divided by rows reads the headers of the pages before it, which in a remote file would take a
-		// request each.
+		// request each. InOrder and ByRuns say that a trainer will train on long stretches of consecutive rows.
 		mayCutGroups := exceedsShare && p.Object == nil && (l.source.InOrder || l.source.ByRuns)
 		return decoder.ParquetParts(ctx, f, l.policy, wanted, mayCutGroups)
 	case !l.format.HasLines() || l.where != nil: // filtered text is rewritten
 		return 1, false
 	}
+	// Text cannot be read from an arbitrary line on if its beginning has quotes, which may enclose newlines, or if it
+	// has to be converted first.
 	if !l.headerReader().IsDivisible(f) {
 		return 1, false
 	}

@@ -19,6 +19,11 @@ import (
 //
 // A decoded split has marks, which divide its data into segments with known rows and checksums. Whole segments are read
 // and verified, and then trimmed to the requested rows.
+//
+// A split is a part of a file. Its data is either lines of text, or typed: binary blocks of columns, of usually up to
+// format.BlockRows rows, to which Parquet and Arrow files are decoded. DecodedSplit.Table is nil for text. A mark has
+// the row, byte offset and line at which its segment begins, and the last mark is the end of the data. A split's digest
+// is a hash of its header and rows, by which nodes check that they have read the same.
 
 // extentBytes bounds an extent, unless one segment is larger. It so bounds the buffer of a reader, and the size of a
 // reply to another trainer.
@@ -36,7 +41,8 @@ type ExtentRequest struct {
 	// The Extent then has only Data, which is the shard's cache file. It is empty if the holder declines.
 	ShardKey string
 	Shard    param.ShardID // is used only with ShardKey
-	// Wanted, unless empty, asks for these rows of the run that begins with Shard. ShardKey is then its Loader.runKey.
+	// Wanted, unless empty, asks for the rows of some users or groups, out of the run of consecutive shards that begins
+	// with Shard (see package shuffle). ShardKey is then the hash that Loader.runKey gives for that run.
 	Wanted batch.KeySet
 	// Runs, unless empty, asks for these short runs of a sample instead. ShardKey is then the runKey of the first.
 	Runs []plan.Shard
@@ -87,6 +93,8 @@ func (st *SplitStore) extent(ctx context.Context, split plan.Split, from, to int
 		return e, nil
 	}
 	s, err := st.decode(ctx, split.SplitID)
+	// ErrUndivided says that the split cannot be read apart from its file. The scan could do that, so the file has
+	// changed.
 	if err != nil && err != rowindex.ErrUndivided {
 		return nil, err
 	}
@@ -96,6 +104,7 @@ func (st *SplitStore) extent(ctx context.Context, split plan.Split, from, to int
 			st.listing.files[split.File].Path)
 	}
 	e, err = st.readExtent(s, r, buffer)
+	// The decoded data came from the disk cache, whose copy may be damaged. It is decoded again, without the cache.
 	if err != nil && s.Data.Cached {
 		st.dropDamaged(split.SplitID, s)
 		return st.extent(ctx, split, from, to, buffer)

@@ -19,6 +19,12 @@ import (
 // This file has the step between scanning and training: reading all rows to fit the preprocessing, such as categories
 // and means (docs/adr/0010-scan-and-fit.md). The rows are read in units, which are fixed groups of shards. A trainer
 // calls a Fitter through a FitPass, and Scanner.Describe calls it directly.
+//
+// A unit usually has 64 shards. Its statistics (datastats.UnitStats) are a fitting.Fit, which has the counts and sums,
+// and descriptions of its bad rows, those that cannot be parsed. Values recur (Spec.ValuesRecur) if the job has terms
+// of text, or ids of users and items: different units then have mostly the same ones, so merging shrinks their
+// statistics. The manifest has Folds if data.split divides the rows by the values of some columns; folds.go then tells
+// the fit which rows are training rows. Sparse formats, such as libsvm, have numbered features instead of columns.
 
 // Fitter computes the statistics that turn the manifest of a scan into the final one. Its units may be read by any
 // process and in any order; internal/feature/datastats merges their results.
@@ -40,6 +46,7 @@ func (sc *Scanner) Fitter(ctx context.Context, m *plan.Manifest) (*Fitter, error
 		return nil, fmt.Errorf("%s: %w", sc.source.Path, err)
 	}
 	f := &Fitter{loader: rows, plan: p}
+	// Statistics are cached only if there is a disk cache (Blocks), and only for Parquet and Arrow files (Columnar).
 	if rows.options.Blocks != nil && sc.listing.format.Columnar != nil && m.FitUnits() <= maxCachedUnits {
 		anywhere := *m
 		anywhere.Splits = nil // splits name the trainers that hold them, which must not affect the key
@@ -75,6 +82,7 @@ func (f *Fitter) MergedUnits() int {
 	}
 	switch {
 	case m.Folds != nil:
+	// This is mostBytes divided by the bytes of a mean unit. The next case divides by a unit's cells likewise.
 	case f.loader.source.Spec.ValuesRecur():
 		units = mostBytes * int64(m.FitUnits()) / max(1, f.loader.TextBytes())
 	case int64(len(m.Kinds)) > 100*max(1, others): // over a hundred columns for each that is not numeric
@@ -84,14 +92,16 @@ func (f *Fitter) MergedUnits() int {
 }
 
 // fitEncoded returns the merged and encoded statistics of some units, and up to limit bad rows of each. Those of
-// Parquet and Arrow files are cached, unless there are bad rows. detach encodes the categories so that FitPass can cut
-// them off: see datastats.UnitStats.EncodeDetached.
+// Parquet and Arrow files are cached, unless there are bad rows. detach encodes the categories apart from the rest, so
+// that FitPass can cut them off and keep them on this trainer.
 func (f *Fitter) fitEncoded(ctx context.Context, units []int, limit int64,
 	detach bool) (encoded []byte, bad []plan.BadRow, err error) {
 	var keep func([]byte)
 	if f.cacheKey != "" {
 		// These types always marshal.
 		key, _ := cachekey.Of([]any{f.cacheKey, units, limit, detach, fitting.PartitionLayout})
+		// On a miss, keep is the function that stores the result. The key follows from the rows' hash, so no
+		// modification time is needed.
 		encoded, keep = f.loader.options.recall(key, time.Time{})
 	}
 	if encoded != nil {
@@ -190,7 +200,8 @@ func (f *Fitter) addUnit(ctx context.Context, part *datastats.UnitStats, unit pl
 }
 
 // fitBlock parses cache block n of a sparse format, adds its rows to fit, and returns the bad ones. It caches the rows
-// if they need no transform and are not for other trainers.
+// if they need no transform and are not for other trainers. A cache block is the consecutive shards that Loader.Load
+// parses and caches together.
 func (f *Fitter) fitBlock(ctx context.Context, n int, fit *fitting.Fit) ([]plan.BadRow, error) {
 	block, bad, err := f.loader.parseBlock(ctx, f.loader.blockShards(n), fit, new(batch.CSR))
 	if err == nil && !f.loader.schema.plan.NeedsFit() && !f.loader.distributed {

@@ -13,8 +13,18 @@ import (
 )
 
 // This file lets trainers merge large sets of categories among themselves, so that these need not pass through the
-// coordinator. The categories that some units have are divided into partitions. One trainer merges each partition, and
-// fetches its pieces from all the others. node/agent is the caller, and does the fetching.
+// coordinator. node/agent calls Fit for the units that the coordinator assigns to this trainer, and Hold and Partition
+// when a merging trainer needs their categories. It also does the fetching.
+//
+//   - A unit is a fixed group of shards, usually 64, whose rows are fitted together. It has nothing to do with workers.
+//   - The categories are the distinct values of categorical columns, with their counts. Ids and words are treated
+//     alike.
+//   - A partition has the categories with some of the values of a hash, so a category is in the same partition in all
+//     units. One trainer merges each partition, and fetches its pieces from all the others. These are not the
+//     partitions of files.
+//   - A datastats.CategorySource names some units of the training or the test data, and the trainer that holds their
+//     categories.
+//   - A spool is bytes that are kept in memory up to a limit, and beyond it in a temporary file.
 
 // FitPass is a trainer's part in one pass of fitting the features. If the data is large, it holds the categories of the
 // units that it has read, until the trainers that merge them have fetched their partitions
@@ -41,16 +51,19 @@ const maxHeldMemory = 128 << 20
 
 // Up to these sizes, the coordinator merges the categories faster than the trainers would exchange them.
 const (
-	maxCentralRows      = 1 << 16  // for any categories
-	maxCentralTextBytes = 32 << 20 // for the terms of text, however many rows have them
+	maxCentralRows      = 1 << 16  // the rows of the dataset, whatever its categories
+	maxCentralTextBytes = 32 << 20 // its size, if it has more rows than that and only words to merge
 )
 
 // NewFitPass returns a pass whose units describe up to limit bad rows each.
 func NewFitPass(train, test *Fitter, limit int64) *FitPass {
 	p := &FitPass{Train: train, Test: test, maxBadRows: limit}
+	// TermsRecur says that the job counts terms that most units share, as single words are and n-grams are not.
+	// HasPartitions says that it has categorical columns or ids that can be merged by partition.
 	manyTerms := train.plan.TermsRecur() && train.loader.TextBytes() > maxCentralTextBytes
 	if (train.plan.HasPartitions() || manyTerms) && train.loader.manifest.Rows > maxCentralRows {
 		o := train.loader.options
+		// The 0 here, and the size -1 in Fit, concern a spool's guard against decompression bombs, which is not needed.
 		p.spooler = spool.NewSpooler(o.TempDir, min(o.MemoryLimit, maxHeldMemory), 0, o.Progress)
 	}
 	return p
@@ -59,8 +72,8 @@ func NewFitPass(train, test *Fitter, limit int64) *FitPass {
 // heldKey returns the key of some units in the maps of a FitPass.
 func heldKey(s datastats.CategorySource) string { return fmt.Sprint(s.Test, s.Units) }
 
-// Fit reads the units that s names, and returns their bad rows and what datastats.Collector.Decode takes. If the pass
-// holds categories, they stay here for Partition, and are not in the result.
+// Fit reads the units that s names, and returns their encoded statistics, which the coordinator merges, and their bad
+// rows. If the pass holds categories, they stay here for Partition, and the result says where they are instead.
 func (p *FitPass) Fit(ctx context.Context, s datastats.CategorySource) (encoded []byte, bad []plan.BadRow, err error) {
 	f := p.Train
 	if s.Test {
@@ -103,7 +116,8 @@ func (p *FitPass) Hold(ctx context.Context, s datastats.CategorySource) (err err
 	return err
 }
 
-// Partition returns a partition of the categories of a source, after Hold. The result may be in *buffer.
+// Partition returns a partition of the categories of a source, after Hold. The result may be in *buffer. The error is
+// NotOwner if they are not held here, which is always so in a pass that sends them with the other statistics.
 func (p *FitPass) Partition(s datastats.CategorySource, number int, buffer *[]byte) ([]byte, error) {
 	found, _ := p.held.Load(heldKey(s))
 	h, _ := found.(*heldCategories)

@@ -19,6 +19,11 @@ import (
 //
 // The work has three stages. CountKeys serves the search for the boundaries between folds, foldFit fits the features to
 // the training rows, and withFolds gives the folds to the rows that are loaded.
+//
+// Training rows have the folds 1 to 5, which serve cross-validation. Held-out and unused rows have higher ones. The
+// folds are ranges of keys, whose boundaries are in Manifest.Folds. That is nil without data.split, and during the
+// search it has the ranges whose keys the next pass must count (Pending). A unit is a fixed group of shards, usually
+// 64. A run is some consecutive rows of one file, whose cells a rowParser has in its table.
 
 // CountKeys reads the column of data.split in one unit, and returns its encoded counts for the current pass of the
 // datastats.FoldSearch that made the manifest.
@@ -48,6 +53,7 @@ func (l *Loader) eachKeys(ctx context.Context, shards []plan.Shard, keys *datast
 	each func(r *rowParser, first int64)) error {
 	columns := l.schema.splitColumns()
 	want := slices.Compact(slices.Sorted(slices.Values(columns))) // parsers take the columns in the data's order
+	// From here on, columns has positions in the parsed table, and no longer in the dataset.
 	for i := range columns {
 		columns[i] = slices.Index(want, columns[i])
 	}
@@ -158,6 +164,7 @@ func (l *Loader) readFolds(ctx context.Context, s plan.Shard) ([]uint8, error) {
 // data.fold. Under data.split it reads the split's columns of the shards that may have such rows.
 func (sc *Scanner) Holdout(ctx context.Context, fraction float64, fold int) (*holdout.Set, error) {
 	sc.mu.Lock()
+	// The newest loader has the manifest that training uses.
 	l := sc.last
 	sc.mu.Unlock()
 	if l == nil {

@@ -31,6 +31,14 @@ import (
 
 // This file has the first step of reading a dataset: finding its files and their format. Every node lists the dataset
 // for itself, and checkFiles makes sure that they agree. Packages location and laketable resolve the path.
+//
+// Besides plain files, a dataset may be:
+//
+//   - partitioned: its files are in directories named key=value, whose keys become columns (partitions.go);
+//   - a table (a lake): a Delta or Iceberg directory, whose metadata says which Parquet files have its rows;
+//   - documents: text files of one row each. The listing's files are then groups of them, and not single files.
+//
+// A manifest describes the dataset as the node that scanned it saw it, and a split is a part of one of its files.
 
 // Listing holds the files of a source and their format. It is immutable. NewScanner takes ownership of its files.
 type Listing struct {
@@ -43,7 +51,7 @@ type Listing struct {
 	files      []location.File     // in the order of their rows; there is at least one
 	skipped    []param.Warning     // about skipped subdirectories and files
 	keyNames   []string            // the selected keys of key=value directories, which become columns
-	outerKeys  []string            // the keys in the path above those: see findOuterKeys
+	outerKeys  []string            // the keys above those, in the dataset's own path
 	partitions partitionSet        // describes the key=value directories that are read
 	lake       *laketable.Table    // nil unless the source is a Delta or Iceberg table
 	where      *condition.Untyped  // Source.Where; nil if no row of plain files has to be tested
@@ -58,8 +66,9 @@ func newListing(source Source, options Options) (*Listing, error) {
 	}
 	l := &Listing{options: options.withDefaults(), sizes: rawfile.DefaultLimits}
 	l.access = l.options.access()
-	// Only an interrupted job of an earlier release does not match columns by name in any case, to find the rows that
-	// it has begun with.
+	// Columns are matched by name, ignoring case, for every trained model (Fitted), every stream, and every job with
+	// current data rules. The exception is an interrupted job of an earlier release, which must find the rows that it
+	// has begun with.
 	matchesNames := source.Fitted != nil || source.Spec.Stream || source.Spec.Rules.Has(compat.ColumnsByName)
 	l.source = &source
 	l.policy = columnuse.NewPolicy(source.request(), matchesNames)
@@ -163,10 +172,12 @@ func (l *Listing) findFormatAndKeys(ctx context.Context, folder *laketable.Root)
 		if l.where, err = rowfilter.Parse(s.Path, s.Where, l.format); err != nil {
 			return err
 		}
+		// If the directories of the files already ensure the condition, no row has to be tested.
 		if l.partitionsMatch() {
 			l.where = nil
 		}
 	}
+	// The files of group sizes are read only for a ranking (data.group), or if the caller wants the query id back.
 	if s.Format == "libsvm" && (s.Spec.Group != "" || slices.Contains(s.Keep, job.QueryColumn)) {
 		location.AttachQueryFiles(ctx, s.Path, l.files, queryFiles, l.access)
 	}

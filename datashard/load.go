@@ -21,6 +21,11 @@ import (
 //
 // A bad row is one that cannot be parsed. Those that the fit has found and the job tolerates are quarantined: the
 // manifest lists them, and they are loaded as empty rows. Any other bad row is an error.
+//
+// The rows are a batch.CSR: row i has the entries of Columns and Values from Offsets[i] up to Offsets[i+1]. The
+// transform is the fitted preprocessing, which makes features of columns; sparse formats, such as libsvm, may need
+// none. A row's fold says whether data.split holds it out. l.bypassCache says that the memory cache would not pay,
+// usually because the data is far larger, and l.distributed that several trainers share the rows.
 
 // Load returns the rows of a shard. They are shared, must not be changed, and stay valid after eviction from the cache.
 // Quarantined rows are present, without values. If spare is not nil, uncached rows may be put there, and are valid
@@ -186,6 +191,7 @@ func (l *Loader) parseBlock(ctx context.Context, shards []plan.Shard, fit *fitti
 // withoutOutliers returns the rows with 0 in place of each value whose magnitude is at least plan.AbsurdValue, if the
 // manifest says that the data has such values. It changes a copy, since the rows may be cached.
 func withoutOutliers(rows *batch.CSR, m *plan.Manifest) *batch.CSR {
+	// Absurd is the text of the warning about such values. The squares of a few of them would overflow float32.
 	if m == nil || m.Absurd() == "" {
 		return rows
 	}
@@ -203,11 +209,13 @@ func withoutOutliers(rows *batch.CSR, m *plan.Manifest) *batch.CSR {
 	return &clean
 }
 
-// ParseAhead parses shards into the caches, where Load finds them. It uses the cores that would otherwise wait for
-// the sample. It returns when stop is set, when the rows take maxBytes, or at an error, which that Load meets again and
-// reports.
+// ParseAhead parses shards into the caches, where Load finds them. It uses the cores that would otherwise wait for the
+// sample. It returns when stop is set, when the rows take maxBytes, or at an error, which that Load meets again and
+// reports. node/agent calls it before training, while one trainer reads the sample from which the features are scaled.
 func (l *Loader) ParseAhead(ctx context.Context, shards []plan.Shard, maxBytes int64, stop *atomic.Bool) {
-	const samplingCores = 2 // for the statistics and for the baseline; in a cluster they often wait for other trainers
+	// The samples for the scales and for the drift baseline take a core each. In a cluster they often wait for other
+	// trainers, so no core is set aside there.
+	const samplingCores = 2
 	cores := runtime.GOMAXPROCS(0)
 	blocks := len(shards) / l.shardsPerBlock
 	if !l.distributed {
@@ -242,13 +250,13 @@ func (l *Loader) LoadAll(ctx context.Context) iter.Seq2[*batch.CSR, error] {
 	return l.loadEach(ctx, l.manifest.Shards)
 }
 
-// Expand reads all rows, whose weights are counts, and plans how they are repeated: see package expansion. It returns
-// nil if all counts are 0.
+// Expand reads all rows, whose weights are counts of equal observations, and plans how they are repeated: see package
+// expansion. It returns nil if all counts are 0.
 func (l *Loader) Expand(ctx context.Context) (*plan.Expansion, error) {
 	return expansion.Plan(ctx, l, l.source.Spec.Holdout, l.source.Spec.Fold)
 }
 
-// Expanded returns the rows of the manifest's Expansion.
+// Expanded returns the repeated rows, as the result of Expand in the manifest plans them.
 func (l *Loader) Expanded() *expansion.Rows {
 	return expansion.NewRows(l, l.options.CacheBytes)
 }

@@ -23,6 +23,10 @@ import (
 //
 // The transform is the fitted preprocessing, which turns raw rows into features. The manifest of a scan has none yet,
 // and sparse rows may never need one.
+//
+// The manifest describes the files, shards and columns of the dataset to all nodes. The Scanner owns this process's
+// open files, and its schema has their columns, with a layout (the header) for each file. "Column" means a column of
+// the files in the checks of the manifest, and an index into the model's features in the methods at the end.
 
 // Loader reads the rows of a dataset as one manifest describes them. It is safe for concurrent use, and valid until its
 // Scanner is closed.
@@ -93,6 +97,7 @@ func (sc *Scanner) checkManifest(ctx context.Context, m *plan.Manifest) error {
 	if err := sc.listing.checkFiles(m, m.Splits); err != nil {
 		return err
 	}
+	// Unless the scanner has opened all files itself, their headers come from the manifest.
 	if sc.openedSplits == nil {
 		if err := sc.setSchemaFromManifest(ctx, m); err != nil {
 			return err
@@ -120,6 +125,7 @@ func (s *Schema) checkManifest(m *plan.Manifest) error {
 		}
 		first += shard.Rows
 	}
+	// Folds are the boundaries of data.split. They must be of the job's split column, and the files must have that.
 	if m.Folds != nil && (s.source.Spec.Split == nil || m.Folds.Column != s.source.Spec.Split.Column() ||
 		slices.Contains(s.splitColumns(), -1)) {
 		return param.Errorf(param.Invalid, "%s: the manifest is split by another column than the job", s.source.Path)
@@ -196,6 +202,7 @@ func DecodeTransform(m *plan.Manifest) (*DecodedTransform, error) {
 	t.BuildIndexes()
 	digest := xxh3.New()
 	_, _ = digest.Write(m.Transform) // a hash takes all bytes
+	// Lists are the long lists of categories and ids, to which the transform's JSON only refers.
 	if m.Lists != nil {
 		err = json.NewEncoder(digest).Encode(m.Lists) // which has the hashes of the parts
 	}
@@ -223,6 +230,8 @@ func (l *Loader) FeatureName(column uint32) string {
 			return "column " + name
 		}
 	}
+	// The features of sparse rows have only numbers. Unless they are hashed, the message gives the id as the files
+	// write it, from 0 or from 1.
 	switch m := l.manifest; {
 	case m.Hashed || l.source.Spec.Hash != nil:
 		return fmt.Sprintf("hashed column %d", column)

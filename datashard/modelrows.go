@@ -19,6 +19,11 @@ import (
 // This file has the second half of a rowParser's work: turning a run of rows into model rows, which are sparse rows of
 // features with their labels. Loader and BatchReader call appendRun. Formats with columns are parsed to cells first,
 // and then transformed. Sparse formats are parsed straight to rows, and changed in place.
+//
+// A run is some consecutive rows of one file. block is the batch.CSR that collects the rows of several runs. The
+// parser's applier applies the fitted preprocessing, and is nil if sparse rows, such as libsvm, are used unchanged.
+// Parsing a run leaves its cells in r.table, the position of each row in r.offsets, and the rows that cannot be used in
+// r.bad. A bad row keeps its place among the rows, without values.
 
 // appendRun appends the model rows of a run to block, and the descriptions of its bad rows to bad. fit, if not nil,
 // collects the statistics of sparse rows before they are transformed.
@@ -44,6 +49,7 @@ func (r *rowParser) appendRun(block *batch.CSR, bad []plan.BadRow, run rowRun,
 // appendModelRows parses a run, and appends its feature rows to block. It leaves the run's bad rows in r.bad.
 func (r *rowParser) appendModelRows(block *batch.CSR, run rowRun, fit *fitting.Fit) error {
 	switch {
+	// sparseRows resets its destination, so only the first run can be parsed straight into block.
 	case r.schema.format.Sparse && block.Rows() == 0:
 		r.sparseRows(block, run, fit)
 		return nil
@@ -60,7 +66,8 @@ func (r *rowParser) appendModelRows(block *batch.CSR, run rowRun, fit *fitting.F
 	return nil
 }
 
-// sparseRows sets rows to the model rows of a run of a sparse format.
+// sparseRows sets rows to the model rows of a run of a sparse format. The fit and the recoding of labels also get each
+// label as it is written, since float32 may not represent it.
 func (r *rowParser) sparseRows(rows *batch.CSR, run rowRun, fit *fitting.Fit) {
 	rows.Reset()
 	r.offsets.Reset()
@@ -137,6 +144,7 @@ func (r *rowParser) appendGroups(dst []uint64, run rowRun) ([]uint64, error) {
 		if text = text[:0]; !r.table.Bad.Has(row) {
 			text = column.AppendText(text, row)
 		}
+		// A cell has no group if it is a usual spelling of a missing value, or one that data.missing lists.
 		if id := bytes.TrimSpace(text); cell.MissingSpelling(id) < 0 && !slices.Contains(spec.Missing, string(text)) {
 			key = xxh3.Hash(id)
 		}

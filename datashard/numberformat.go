@@ -16,6 +16,11 @@ import (
 // This file finds out, right after the scan, how a csv file writes its numbers: 1.042 may be about one, or over a
 // thousand. For training it sets the locale, from which the fit infers each column's notation. For a trained model it
 // adapts the transform to the new file.
+//
+// The transform is a model's fitted preprocessing, which includes the notation of each input column. Source.Fitted has
+// it if a trained model reads the data. Source.Like is set for a later segment of a stream, which is read like the
+// stream's first rows, its head. The data rules are the version of Parley's behavior in reading data that a job has
+// recorded. ScanResult.addColumns calls detectLocale and detectNumberFormat.
 
 // NumberFormatWarning is the code of the manifest's warning that numbers are not written as in a model's training data.
 const NumberFormatWarning = "number_format"
@@ -24,6 +29,7 @@ const NumberFormatWarning = "number_format"
 // the job's data rules are too old for it.
 func (s *ScanResult) detectLocale(ctx context.Context) error {
 	source := s.source
+	// SharedNotation is the rule that the other columns of a file decide whether 1.042 has a decimal mark.
 	infers := source.Spec.Rules.Has(compat.SharedNotation)
 	if source.Fitted != nil { // without a transform, the cells are profiled
 		infers = source.Fitted.Transform == nil
@@ -54,12 +60,14 @@ func (s *ScanResult) DetectLocale(ctx context.Context) error {
 		}
 		return nil
 	})
+	// Semicolons between the cells are further evidence of the locale.
 	m.Locale = string(coltype.LocaleOf(profiles, s.schema.separator == ';'))
 	return err
 }
 
 // isDelimited reports whether there are rows, and they are those of csv or tsv files.
 func (s *ScanResult) isDelimited() bool {
+	// Only csv and its variants have Quotes. An unpacked format means that the files were converted to another one.
 	return s.schema.format.Quotes && s.schema.unpacked.Format == "" && len(s.Manifest.Shards) > 0
 }
 
@@ -78,6 +86,7 @@ func (s *ScanResult) detectNumberFormat(ctx context.Context) error {
 	var names []string
 	var want []int
 	columns := table.NewIndex(s.schema.names)
+	// These are the inputs whose notation can be inferred: numbers, and dates such as 3/4/2024.
 	for _, name := range t.RestyledInputs() {
 		if columns.Has(name) {
 			names = append(names, name)
@@ -90,11 +99,13 @@ func (s *ScanResult) detectNumberFormat(ctx context.Context) error {
 	r := s.schema.newRowParser(m)
 	var notes []string
 	err = s.locator.eachRun(ctx, 0, m.Shards[0].Rows, &r.buffer, func(run rowRun) error {
+		// The shard may come in several runs of rows, as when it spans files. Only the first is looked at.
 		if run.first > 0 {
 			return nil
 		}
 		err := r.parseCells(run, want)
 		r.table.Expand()
+		// Restyled returns the adapted transform, and a note for each column whose notation has changed.
 		t, notes = t.Restyled(&r.table, names, s.schema.Commas())
 		return err
 	})

@@ -11,6 +11,10 @@ import (
 
 // This file has what a dataset needs of the process that reads it: memory, caches, and ways to reach URLs and other
 // trainers. The node or the command provides these. None of them changes the rows; what does is in Source.
+//
+// Data is held at two stages. Decoded data is the content of splits, the parts of files that one trainer reads, after
+// decompression or conversion. Parsed rows are the features made of it, which are cached in blocks of consecutive
+// shards.
 
 // Options limit the memory of a dataset, and connect it to caches and URLs. The zero
 // value is usable.

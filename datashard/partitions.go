@@ -19,6 +19,11 @@ import (
 // This file has the part of List that deals with partitions: directories named key=value, such as dt=2026-03-14. Their
 // keys become columns, and Source.Where and Source.LastPartitions select among them. internal/storage/partition has the
 // rules. Here they are applied to the listed files, and the result is described for the manifest.
+//
+// The window is the range of values of the outermost key that are read. Source.LastPartitions (last_partitions) keeps
+// only so many of its greatest values. A pin identifies the chosen files, so that a job can choose them again after
+// newer ones have arrived. A file has three lists of keys: Keys are those that become columns, Partition has those by
+// which it was selected, and Whole has all that are in its absolute path.
 
 // partitionSet describes the partitions that a listing has. The zero value is for data without any.
 type partitionSet struct {
@@ -99,6 +104,7 @@ func (l *Listing) choosePartitions(selector *partition.Selector) error {
 // tested.
 func (l *Listing) partitionsMatch() bool {
 	selector := l.source.Partitions()
+	// That is so if the condition names only partition keys, and their values in each file's path make it true.
 	return !slices.ContainsFunc(l.files, func(f location.File) bool {
 		return len(columnuse.Without(l.where.Names, f.Partition.Keys)) > 0 ||
 			selector.Outlook(f.Partition) != condition.AllRows
@@ -119,7 +125,7 @@ func (l *Listing) findOuterKeys() {
 		f.Whole = partition.PathOf(name)
 		if i == 0 {
 			l.outerKeys = slices.Compact(slices.Sorted(slices.Values(columnuse.Without(f.Whole.Keys, f.Keys))))
-			// Only the keys that all files have count.
+			// Keys that Source.Select leaves out do not count.
 			l.outerKeys = slices.DeleteFunc(l.outerKeys, func(key string) bool { return !l.policy.Selects(key) })
 		}
 		// Only the keys that all files have count.

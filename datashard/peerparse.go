@@ -22,6 +22,12 @@ import (
 //
 // A request names a key, the hash of all that the parsed rows depend on. A holder with another key declines, and the
 // asking trainer then parses the rows itself. So no failure here changes a result.
+//
+// A split is a part of a file. The sample is the rows from which the features are scaled before training. The transform
+// is the fitted preprocessing. In the shuffle a trainer wants the rows of its users or ranking groups, which a
+// batch.KeySet selects. A run is any consecutive rows, described by a plan.Shard that need not be one of the
+// manifest's. Quarantined rows are bad rows that the job tolerates, and folds say which rows data.split holds out.
+// Requests and replies are the ExtentRequest and Extent that otherwise carry raw rows.
 
 // parsesOnPeers reports whether the holders are asked to parse a sample. That needs a large transform, since only such
 // a one is sent to the other trainers before the sample is read.
@@ -33,6 +39,7 @@ var replyBuffers = sync.Pool{New: func() any { return new([]byte) }}
 // parseOnPeer has the holder of a shard's rows parse them. It returns nil if this trainer must do that itself.
 func (l *Loader) parseOnPeer(ctx context.Context, s plan.Shard, dst *batch.RowBuffer) (*batch.CSR, error) {
 	split, from := l.locator.splitOf(s.FirstRow)
+	// No holder is asked if the shard continues in another split, or if this trainer has decoded the split too.
 	if !l.parsesOnPeers() || from+s.Rows > split.Rows || l.locator.store.Decoded(split.SplitID) {
 		return nil, nil
 	}
@@ -119,6 +126,7 @@ func (l *Loader) runKey(run plan.Shard) string {
 		folds = *l.manifest.Folds
 		folds.Counts = nil // they are long, and follow from the rest
 	}
+	// Absurd is not empty if implausibly large values are replaced by 0.
 	parts := []any{run.FirstRow, run.Rows, l.shardKey(run), l.manifest.Absurd(), folds, l.source.Spec.Group}
 	return panics.Must(cachekey.Of(parts)) // all are valid JSON
 }

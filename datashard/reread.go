@@ -12,6 +12,10 @@ import (
 
 // This file reads the files of a running job a second time, with the preprocessing of another model. A job that
 // publishes versions needs that to measure the current version on the same rows as its new model.
+//
+// predict/offline is the caller. Of a Source, Spec and Fitted define the features, Select and Keep name the columns
+// that are read and returned, and Classes is the file that defines the classes. Partition keys are the keys of
+// key=value directories, which become columns.
 
 // Reread reads some files of a scanner again, as a trained model reads them. It takes the very files that the scanner
 // has listed, from number first to before number end, so files that have arrived since do not matter. The argument
@@ -29,7 +33,8 @@ func (sc *Scanner) Reread(ctx context.Context, model Source, first, end int) (_ 
 	source.Keep = model.Keep
 	source.Evaluation = model.Evaluation
 	source.Unlabeled = model.Unlabeled
-	// The rows are read once and in this process, so the hints for training do not apply.
+	// The rows are read once and in this process, so the hints for training do not apply. LocalHash allows a
+	// faster hash of the data, since no other node compares it.
 	source.LocalHash = true
 	source.ReadOnce = false
 	source.ShortRuns = false
@@ -47,6 +52,7 @@ func (sc *Scanner) Reread(ctx context.Context, model Source, first, end int) (_ 
 	l.files = slices.Clone(sc.listing.files[first:end])
 	for i := range l.files {
 		f := &l.files[i]
+		// A stamp has the inode, size and change time that a local file had when it was listed. Other files have none.
 		if f.Stamp != (location.Stamp{}) && !f.IsUnchanged() {
 			return nil, nil, param.Errorf(param.Corrupt, "%s has changed while the job was running: run it again",
 				f.Path)

@@ -13,6 +13,10 @@ import (
 
 // This file tells whether a dataset has changed, without reading its rows. Callers compare revisions to reuse an
 // earlier result, such as an open dataset or an index.
+//
+// There are two kinds of stamps. A location.Stamp has the inode, size and change time of one local file. A Revision's
+// Stamp is a hash over all files. Source.Vocab and Source.Labels are separate files of words and labels, and l.lake is
+// nil unless the source is a Delta or Iceberg table.
 
 // Revision is the state of a source's files at some moment. It tells whether they must be read again.
 type Revision struct {
@@ -54,6 +58,8 @@ func (l *Listing) Revision() (r Revision, err error) {
 	}
 	for _, f := range files {
 		r.Exact = r.Exact && f.Stamp != location.Stamp{}
+		// version identifies the file's content, or is nil. changed is the time of its last change, if version relies
+		// on a clock. f.Object is nil for a local file.
 		version, changed := f.Version()
 		if version == nil && f.Object == nil { // not all systems have a location.Stamp
 			if info, err := os.Stat(f.Path); err == nil {

@@ -15,8 +15,12 @@ import (
 	"parley/internal/rows/table"
 )
 
-// This file hashes rows as a model sees them, without computing their features. predict/corpus uses the keys to
-// recognize the rows whose results it has stored already.
+// This file hashes what a model reads of each row. predict/corpus uses the keys to recognize the rows whose results it
+// has stored already. For a table, the cells of the model's input columns are hashed, which saves computing the
+// features. Sparse rows, such as libsvm, have no cells, so their features are computed and hashed.
+//
+// Kept columns (Source.Keep), such as an id, are those that the caller wants back as they are, in Batch.Cells. They
+// affect a key only if they are inputs too. A run is some consecutive rows of one file.
 
 // RowKey is a hash of all that a model reads of a row. Rows with equal keys have the same features under that model,
 // wherever they are. With 128 bits, different rows do not get the same key by chance.
@@ -51,6 +55,7 @@ func (r *BatchReader) keysOfFeatures(keys []RowKey, run rowRun) error {
 	}
 	var content []byte
 	for row := range keys {
+		// Known leaves out the features beyond the model's columns, which the model ignores.
 		columns, values, _ := rows.Known(row, int(r.loader.source.Fitted.Columns))
 		content = append(append(content[:0], buffer.View[byte](columns)...), buffer.View[byte](values)...)
 		keys[row] = xxh3.Hash128(content)
@@ -79,7 +84,8 @@ func (r *BatchReader) keysOfCells(keys []RowKey, run rowRun) error {
 		return err
 	}
 
-	// The names, zones and kinds of the columns affect the features too. They seed the hash of each row.
+	// The names, time zones and declared types (kinds) of the columns affect the features too. They seed the hash of
+	// each row. Expand undoes a dictionary encoding, so that each row has a cell of its own.
 	var content []byte
 	for i, column := range inputs {
 		c := &p.table.Columns[i]
@@ -115,6 +121,8 @@ func appendCellContent(dst []byte, c *table.Column, row int) []byte {
 	case table.Time:
 		return binary.LittleEndian.AppendUint64(dst, uint64(c.Times[row]))
 	}
+	// Plain marks text that was a number in JSON. Its point is a decimal point in any locale, so it may give another
+	// feature than the same text as a string.
 	dst = append(dst, byte(linalg.OneIf(len(c.Plain) > 0 && c.Plain[row])))
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(c.Cell(row))))
 	return append(dst, c.Cell(row)...)

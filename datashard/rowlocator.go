@@ -19,6 +19,11 @@ import (
 // This file fetches rows by their position in the dataset, for all readers of a Loader or a ScanResult. It finds the
 // split that has them, gets an extent (a range of its raw rows) from the SplitStore, which may ask another trainer, and
 // hands that out as rowRuns. Two kinds of buffering save reads: extentBuffer for typed rows, and readAhead for text.
+//
+// A split is a part of a file, and its holder is the trainer that has decoded it. A rowRun is consecutive rows of one
+// file, as a parser takes them. Typed rows are those of Parquet and Arrow files, which are decoded to binary blocks of
+// columns. A block cannot be cut without decoding it, so an Extent of them has whole blocks: Skip is the number of rows
+// before the requested ones, and heldRows counts all. An Extent of text has just the requested lines.
 
 // rowLocator finds the rows of a manifest in its splits. It is safe for concurrent use.
 type rowLocator struct {
@@ -139,7 +144,8 @@ func (l *rowLocator) extent(ctx context.Context, first, rows int64, buffer *[]by
 		return fetch(rows, buffer)
 	}
 	w := l.ahead.take(first)
-	// If the window is empty, and has room for two requests of this size, fill it with a whole number of them.
+	// size estimates the bytes of this request. If the window is empty, and has room for two such requests, fill it
+	// with a whole number of them.
 	if size := w.rowBytes * rows; w.rest.Rows == 0 && size > 0 && 2*size <= readAheadBytes {
 		if e, err = fetch(readAheadBytes/size*rows, &w.buffer); err != nil {
 			return nil, err

@@ -22,6 +22,19 @@ import (
 // This file has the rowParser, which picks the parser of the dataset's format, and gives each run of rows the dataset's
 // columns, whichever of them its file has and in whatever order. modelrows.go then makes features of the result.
 // Loaders keep their parsers in a pool, since these own large buffers.
+//
+// The code uses these terms:
+//
+//   - A run is some consecutive rows of one file. They are lines of text, or typed: a binary block of columns, to which
+//     Parquet and Arrow files are decoded. The run's layout has the file's header, and maps the dataset's columns to
+//     the cells of its rows.
+//   - Sparse formats (libsvm and vw) have numbered features instead of columns.
+//   - The transform is the fitted preprocessing. Source.Fitted is nil in training, and set if a trained model reads.
+//   - Partition keys come from key=value directories. They are the last schema.keyColumns of the schema's columns.
+//   - Rare inputs are jsonl fields that the model uses, but that most training rows lacked. New data may lack them
+//     altogether, so r.names has them after the schema's columns.
+//   - A vector is a cell with a list of numbers, whose elements become columns. A file with a wide vector, which has
+//     too many elements for that, has been converted to libsvm text.
 
 // rowParser parses runs of text or of typed rows. Only one goroutine at a time may use it.
 type rowParser struct {
@@ -53,7 +66,8 @@ func (s *Schema) newRowParser(m *plan.Manifest) *rowParser {
 	}
 	r.vw = s.policy.NewVWParser()
 	r.csv = s.policy.NewCSVParser()
-	// The callbacks tell the jsonl parser how to read each field that it meets.
+	// These tell the jsonl parser how to read each field that it meets: whether the elements of arrays are columns,
+	// which fields may be arrays of strings (Tags and Lists), and which may be spelled in another case.
 	r.jsonl.Arrays = s.listing.headerReader().InfersFields()
 	r.jsonl.Vectors = s.vectors
 	r.jsonl.Tags = func(name string) bool { return slices.Contains(s.Tags(), name) || s.policy.KeepsArrays(name) }
@@ -65,6 +79,7 @@ func (s *Schema) newRowParser(m *plan.Manifest) *rowParser {
 
 // bind prepares the parser to produce features with a transform, which may be nil.
 func (r *rowParser) bind(t *feature.Transform) (err error) {
+	// The base is the id of the first feature. SkipsZero drops the id 0 from rows that otherwise count from 1.
 	r.libsvm.Base = libsvm.OneBased
 	r.libsvm.SkipsZero = r.manifest.SkipsZero
 	if r.schema.zeroBased(r.manifest) {
@@ -83,6 +98,9 @@ func (r *rowParser) bind(t *feature.Transform) (err error) {
 	}
 	r.applier, err = r.schema.policy.Bind(t, names)
 	if err == nil {
+		// Columns that the files declare numeric are read as plain numbers, whatever the notation of the training data.
+		// Tolerate takes unreadable cells for missing values if the job says so. ForTraining encodes labels as training
+		// needs them.
 		r.applier.Typed(r.schema.kinds)
 		r.applier.Tolerate(r.schema.source.Spec.Tolerant)
 		if r.schema.source.Fitted == nil {
@@ -165,6 +183,8 @@ func (r *rowParser) parseColumns(run rowRun, want []int) error {
 	}
 	name := func(i int) string { return r.names[want[i]] }
 	if !run.typed() {
+		// In csv each element of a vector has so far the text of the whole vector. Split gives it its number, and for a
+		// user's own model (Module) also a declared type.
 		vectorcell.Split(&r.table, name, run.layout.Unpacked.Vectors, r.schema.source.Spec.Module != nil)
 	}
 	vectorcell.MarkBad(&r.table, name, r.schema.VectorLength)

@@ -18,6 +18,9 @@ import (
 // This file has the rowRun, the piece in which raw rows pass from the rowLocator to a rowParser, and the methods that
 // say where a row of it is, for messages. Raw rows are either lines of text, or typed: Parquet and Arrow tables and
 // documents are decoded to blocks of columns (table.Batch.AppendBlock). A typed row's line is its number.
+//
+// In a dataset of documents, each text file is one row, and the run's file stands for a group of them (Documents). The
+// layout has the file's header. Its Rowless has a bit for each document that was skipped or filtered out.
 
 // rowRun holds consecutive rows of one file: lines of text, or a block of typed rows.
 type rowRun struct {
@@ -78,7 +81,8 @@ func eachBlock(all rowRun, each func(rowRun) error) error {
 	return nil
 }
 
-// badRow describes a bad row of the run, for display. at has the offsets that the parser has found in the run.
+// badRow describes a bad row of the run, for display. at has the offsets that the parser has found in the run. Its
+// Starts are byte offsets in the run, and its Lines count from 1 within the run.
 func (r *rowRun) badRow(at *table.RowOffsets, b table.BadRow) plan.BadRow {
 	start := int(at.Starts[b.Row])
 	text := r.data[start:]
@@ -114,6 +118,7 @@ func (r *rowRun) typedLine(row int) []byte {
 	}
 	var lines rowhash.CSVLines
 	lines.Begin(&b)
+	// Ignored columns at the end of Names are not stored in the block, and are shown as empty cells.
 	return lines.Line(0, len(r.layout.Names)-len(columns))
 }
 

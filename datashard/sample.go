@@ -17,6 +17,11 @@ import (
 
 // This file draws the sample of the training rows from which one trainer computes the scales of the features, before
 // training begins. It also has loadEach, which reads many shards once, in order and on all cores.
+//
+// node/agent calls SampleOf. The transform is the fitted preprocessing, and is nil if sparse rows, such as libsvm, are
+// used unchanged. Weights are counts if a row stands for that many equal rows; a plan.Expansion then says how the rows
+// are repeated. l.distributed says that several trainers share the rows. If l.parsesOnPeers, the trainers that hold the
+// sampled rows also parse them. l.shardsPerBlock shards are parsed and cached together.
 
 // These constants bound a sample, and so its time and memory. Feature scales need not be exact: they affect convergence
 // and the automatic penalty, but not which models can be represented.
@@ -32,6 +37,8 @@ const (
 func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion,
 	sampleRows int) (*scaling.Sample, error) {
 	m := l.manifest
+	// Raw says that every column may need scaling. Otherwise only Numbers do, the numeric columns that the transform
+	// does not standardize. Dense marks a table of many numeric columns, and Categories are the one-hot features.
 	s := &scaling.Sample{Rows: &batch.CSR{Offsets: []uint32{0}}, Columns: m.Columns, Labels: m.LabelValues(),
 		Raw: m.Sparse && data.Text == nil}
 	if t := l.transform; t != nil {
@@ -79,7 +86,8 @@ func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion
 // yields whole shards, which suffice for feature scales and stay cached for training. With Source.ShortRuns it yields
 // many short runs from all over the data, which quantiles need if the data is sorted.
 func (l *Loader) loadSample(ctx context.Context, size int64) iter.Seq2[*batch.CSR, error] {
-	// Each run reads a whole block, so there are at most mostRuns, and at most about one in every leastSpacing rows.
+	// Rows are stored in blocks of many, and a run reads a whole block however short it is. So there are at most
+	// mostRuns, and at most about one in every leastSpacing rows.
 	const mostRuns = 4096
 	const leastSpacing = 256
 	// Runs are loaded in a few large groups, since each group reads most blocks. One would take too much memory.
@@ -100,6 +108,8 @@ func (l *Loader) loadSample(ctx context.Context, size int64) iter.Seq2[*batch.CS
 
 // isTraining reports whether row i of a shard is among those that are not held out.
 func isTraining(rows *batch.CSR, i int, data *job.Data) bool {
+	// Under data.split each row has a fold, and those of training rows are the lowest. Otherwise a hash of the row's
+	// position decides.
 	if rows.Folds != nil {
 		return rows.Folds[i] < plan.FoldHeldOut
 	}

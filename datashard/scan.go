@@ -17,9 +17,16 @@ import (
 	"parley/internal/plan"
 )
 
-// This file has the scan, which counts and hashes the rows of each split without parsing their cells. One process does
-// that with Scan. In a cluster the splits are grouped into units: any trainer scans one with ScanUnit, and so becomes
-// the holder of its splits, and one trainer joins the results with Assemble. The scans of unchanged files are cached.
+// This file has the scan, which counts and hashes the rows of each split, a part of a file that one trainer can decode
+// by itself. It makes no features, but notes the labels and first ids of libsvm and vw rows, and the field names of
+// jsonl. One process scans all with Scan. In a cluster the splits are grouped into units, and node/agent is the caller:
+// any trainer scans a unit with ScanUnit, and so becomes the holder of its splits, from which the others get the rows.
+// One trainer then joins the results with Assemble. Both ways end in the private method assemble, which builds the
+// manifest. The scans of unchanged files are cached.
+//
+// sc.openedSplits is nil unless the scanner comes from Open, which has already divided the files and read their
+// columns. Source.Like is set for a later segment of a stream, and is the manifest of the stream's first rows, whose
+// columns the segment takes. In both cases the scan need not look for the fields of jsonl.
 
 // unitScan is what the scan finds in consecutive splits. It goes to the trainer that assembles the
 // manifest, so whatever is the same for many splits is there once.
@@ -178,15 +185,17 @@ func (sc *Scanner) scanUnlessCached(ctx context.Context, id plan.SplitID) (*unit
 	if err != nil || keep == nil || !sc.listing.files[id.File].IsUnchanged() {
 		return u, err
 	}
-	hasVectors := len(u.Headers) > 0 && len(u.Headers[0].Unpacked.Vectors) > 0 // their lengths depend on other files
+	// The scan of a file with vectors, which are cells with a list of numbers, is not cached: their lengths depend on
+	// the other files.
+	hasVectors := len(u.Headers) > 0 && len(u.Headers[0].Unpacked.Vectors) > 0
 	if text, err := json.Marshal(u); err == nil && !hasVectors {
 		keep(text)
 	}
 	return u, nil
 }
 
-// cachedScan returns the cached scan of a split, as BlockCache.Recall does. Files with a separate file of labels or
-// words have none.
+// cachedScan returns the JSON of a split's cached scan. On a miss it returns a function that stores one instead, or nil
+// if the scan must not be cached. Files with a separate file of labels or words have none.
 func (sc *Scanner) cachedScan(id plan.SplitID) (text []byte, keep func(text []byte)) {
 	f := &sc.listing.files[id.File]
 	path := f.Path
@@ -202,13 +211,15 @@ func (sc *Scanner) cachedScan(id plan.SplitID) (text []byte, keep func(text []by
 	if err != nil { // Scanner.Loader reports the malformed transform
 		return nil, nil
 	}
+	// version identifies the file's content. changed is the time of its last change: if that is very recent, a further
+	// change might leave version the same, so nothing is stored.
 	version, changed := f.Version()
 	var spelled []string
-	if like := sc.source.Like; like != nil { // the names in the header depend on them
+	if like := sc.source.Like; like != nil { // the header's names are spelled like those of the stream's first rows
 		spelled = like.Names
 	}
-	// An empty csv file is valid only among several, and a scanner from Open leaves out the fields of jsonl. So both
-	// facts are in the key.
+	// keyNames are the keys of key=value directories, which become columns. An empty csv file is valid only among
+	// several, and a scanner from Open leaves out the fields of jsonl, so both facts are in the key too.
 	key, _ := cachekey.Of([]any{cachekey.Generation, source, spelled, sc.listing.keyNames,
 		len(sc.listing.files) > 1, sc.openedSplits != nil,
 		path, version, id.Part, id.Parts, id.ByRows, id.Separator}) // these types always marshal

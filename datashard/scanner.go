@@ -24,6 +24,11 @@ import (
 // This file has the Scanner, which owns a dataset's open files and decoded splits for as long as a job or a command
 // reads it. There are two ways to get one. Open also reads the headers of all files, for a single process. Start reads
 // nothing, so that each trainer opens only its own splits, and learns the columns from the manifest.
+//
+// The listing has the dataset's files. A split is a part of a file that one trainer can decode by itself. The schema
+// has the columns, merged from the headers of all files. The manifest describes files, splits and columns to all nodes,
+// and is the result of the scan (scan.go). Spellings are the column names of related data: a column that differs from
+// one of them only in case gets that name.
 
 // Scanner finds the rows and columns of a listing, and creates the Fitters and Loaders that read them.
 type Scanner struct {
@@ -45,6 +50,8 @@ type Scanner struct {
 
 // NewScanner returns a scanner that owns the files of a listing. The caller closes it.
 func NewScanner(ctx context.Context, l *Listing) (*Scanner, error) {
+	// The spooler holds decompressed data, in memory up to the limit and then in a temporary file. Bomb is the size up
+	// to which a file may expand whatever its compression ratio.
 	spooler := spool.NewSpooler(l.options.TempDir, l.options.MemoryLimit, l.sizes.Bomb, l.options.Progress)
 	d, err := decoder.New(ctx, l.decoderConfig(spooler))
 	if err != nil {
@@ -186,12 +193,15 @@ func (sc *Scanner) readSchema(ctx context.Context, headers []*fileheader.Header,
 	if err != nil {
 		return nil, err
 	}
+	// The keys of key=value directories become the last columns.
 	if err := s.addKeys(); err != nil {
 		return nil, err
 	}
 	if err := s.checkSelected(); err != nil {
 		return nil, err
 	}
+	// A vocabulary file names the columns of sparse rows. unpacked.Columns is the width that the data files declare, or
+	// 0. The vocabulary may have more words than that, or an order that is only a guess; warnings report both.
 	if sc.source.Vocab != "" {
 		vocabulary, err := sc.decoder.ReadVocabulary(ctx, cmp.Or(s.unpacked.Columns, bow.AnyColumns))
 		if err != nil {
@@ -204,6 +214,7 @@ func (sc *Scanner) readSchema(ctx context.Context, headers []*fileheader.Header,
 			s.names = s.names[:s.unpacked.Columns]
 		}
 	}
+	// compilePlan binds the job's features to the columns, and fails if they do not fit.
 	return s, s.compilePlan()
 }
 

@@ -17,6 +17,13 @@ import (
 // This file completes the manifest of a scan with what is known of the columns, and decides whether a fit must follow.
 // A fit is a pass over all rows that learns the preprocessing, such as categories and means. counts.go and
 // numberformat.go have further methods, which look at some of the rows.
+//
+// The fitted preprocessing is called the transform. No fit is needed if it is given: by a trained model
+// (Source.Fitted), or by the first rows of a stream, its head (Source.Like). Source.Spec has the job's feature
+// settings, and schema.plan is these settings bound to the columns. Spec.Earlier is the model of a warm start.
+// Spec.Rules is the version of Parley's behavior in reading data that the job has recorded. Sparse rows, such as
+// libsvm, have feature ids instead of columns. These count from 0 if ZeroBased, and otherwise from 1. They may be
+// hashed to a fixed number of columns.
 
 // ScanResult is a dataset whose rows are counted, hashed and cut into shards.
 type ScanResult struct {
@@ -32,6 +39,7 @@ type ScanResult struct {
 // model, from the head of a stream or from the job alone, it also sets the transform.
 func (s *ScanResult) addColumns(ctx context.Context) error {
 	m := s.Manifest
+	// unpacked has what binary files declare about their rows. ffm is the format of libffm, whose ids count from 0.
 	m.ZeroBased = m.ZeroBased || s.schema.unpacked.ZeroBased || s.schema.ffm
 	m.FFM = s.schema.ffm
 	m.Names = s.schema.names
@@ -107,6 +115,8 @@ func (s *ScanResult) NeedsFit() bool {
 	if spec.Quality != nil || spec.Split != nil || spec.Earlier != "" || s.schema.plan.NeedsFit() {
 		return true
 	}
+	// Target says whether the model takes its labels for classes, numbers or counts. Label.Above makes two classes by a
+	// threshold, and Label.Map lists the classes, so neither has to find them in the data.
 	if spec.Target != fitting.NoTarget && (spec.Label == nil || spec.Label.Above == nil) && !s.plainLabels() {
 		return true // the labels may need recoding
 	}
@@ -126,6 +136,7 @@ func (s *ScanResult) plainLabels() bool {
 	if !s.schema.format.Sparse || spec.Scale != 0 && spec.Scale != 1 || n < 2 {
 		return false
 	}
+	// m.Labels are the distinct labels in ascending order. There are none if there were too many to count.
 	least, most := m.Labels[0].Value, m.Labels[n-1].Value
 	return least >= -largest && most <= largest && most-least >= 1
 }
@@ -155,7 +166,8 @@ func (s *ScanResult) GuessTimes(ctx context.Context) {
 	})
 }
 
-// ReadLike makes the manifest of a scan read its rows like those of the training data.
+// ReadLike makes the manifest of a scan read its rows like those of the training data. It is for test data. It copies
+// the base of the feature ids, the label column, and the types and notations of the columns.
 func (s *ScanResult) ReadLike(like *plan.Manifest) error {
 	m := s.Manifest
 	m.ZeroBased = like.ZeroBased

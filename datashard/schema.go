@@ -25,6 +25,17 @@ import (
 // This file has the Schema and what can be asked of it. Scanner.readSchema builds it: schemamerge.go merges the headers
 // of the files, and schemafields.go adds the fields of jsonl. A column's kind is the cell.Reading that its file
 // declares, such as a number or a time; text formats declare few or none.
+//
+// The code uses these terms:
+//
+//   - Sparse rows, such as libsvm, have numbered features instead of columns. A vocabulary file may name them.
+//   - Typed files are Parquet and Arrow, whose schemas declare types. unpacked has what such files, and those that are
+//     converted to libsvm text, declare. Its Schema lists all their columns, including those that are not read.
+//   - A vector is a cell with a list of numbers, whose elements become the columns v.0, v.1 and so on. A wide vector
+//     has too many elements for that: the file is then read as sparse rows, with the kept cells appended.
+//   - Kept columns (Source.Keep) are those that a caller wants back as they are, beside the features.
+//   - Partition keys come from key=value directories, and are the last columns.
+//   - The features are fitted already for a trained model (Source.Fitted) and for a stream's later rows (Source.Like).
 
 // Schema describes the columns of a dataset, merged from the headers of all its files. It is immutable.
 type Schema struct {
@@ -71,6 +82,7 @@ func (s *Schema) allKinds() map[string]string {
 
 // KindsWithLevels is Kinds, in which the columns of pandas' categorical dtype have the kind cell.OfLevels.
 func (s *Schema) KindsWithLevels() map[string]string {
+	// Jobs with data rules older than DecimalStrings do not tell these columns from other strings.
 	if len(s.unpacked.Categorical) == 0 || !s.policy.Rules().Has(compat.DecimalStrings) {
 		return s.kinds
 	}
@@ -259,7 +271,8 @@ func (s *Schema) keptColumns() (positions []int, err error) {
 	return positions, nil
 }
 
-// keyValues returns the values of a file for the partition keys of the schema.
+// keyValues returns the values of a file for the partition keys of the schema. f.Values has those of the dataset's own
+// partitions. Any further keys are of directories above the dataset, and are looked up in the file's whole path.
 func (s *Schema) keyValues(f *location.File) []string {
 	values := slices.Clip(f.Values)
 	for _, key := range s.names[len(s.names)-s.keyColumns:][min(len(f.Values), s.keyColumns):] {

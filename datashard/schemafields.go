@@ -24,6 +24,13 @@ import (
 // This file finds the columns of a jsonl dataset, for Scanner.readSchema. Such files have no header: any line may bring
 // a new field, and the elements of an array are columns too. Package fileheader finds the fields of each file. Here
 // they are merged, spelled as the job spells them, and completed with those that a model expects.
+//
+// The model is the trained one that reads the data, if any, and its inputs are the fields that it makes features of.
+// InfersFields says that the columns come from all lines; jobs with older data rules take only those in the beginning
+// of each file. For jsonl, s.kinds has only the fields that are not read, and Tags are the fields with arrays of
+// strings. A name is folded by putting it in lower case and trimming its spaces. The speller knows the names that the
+// job or the model needs, and gives a field that folds to one of them that spelling. Source.Like is set for the later
+// segments of a stream, which get the columns of its first rows.
 
 // mergeFields sets the columns of jsonl files. If fields is nil, it first reads all lines to find them, unless the
 // beginnings of the files already have all inputs of the model.
@@ -70,6 +77,8 @@ func (sc *Scanner) mergeFields(ctx context.Context, s *Schema, fields *fileheade
 }
 
 // withStringVectors returns the names of fields, with the elements in place of each string that is read as a vector.
+// Such a string is like "[0.1, 0.2]". Its length is that of the model's vector, or else that in the first file that has
+// one.
 func (s *Schema) withStringVectors(names []string) (all []string) {
 	measured := s.headersWithVectors()
 	known := table.NewIndex(names)

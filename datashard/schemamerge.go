@@ -19,6 +19,19 @@ import (
 // This file merges the headers of a dataset's files into one list of columns, for Scanner.readSchema. Files may differ
 // in the order of their columns and in the case of their names, and may lack some. Each distinct header gets a
 // fileLayout, by which a rowParser finds the dataset's columns in its rows.
+//
+// The code uses these terms:
+//
+//   - A header's Names are the columns that are read, and Cells is the number of cells in a row. It is Blank if the
+//     file is an empty part of a csv dataset, and has NoRows if the file has only a header.
+//   - Unpacked.Format is empty for text that is read as it is stored. It is "typed" for Parquet and Arrow files, which
+//     are decoded to blocks of columns, and "libsvm" for files that are converted to sparse rows.
+//   - A vector is a cell with a list of numbers, whose elements become columns. A wide vector has too many elements for
+//     that, so its file is read as sparse rows.
+//   - A column's kind is the type that its file declares, such as a number or a time.
+//   - The speller gives a column the spelling that the job or the model uses, if the two differ only in case.
+//   - A stream's features are fitted to its first rows, the head. Source.Like is the head's manifest when later
+//     segments are read, and nil for the head itself.
 
 // absent is the position of a column that a file does not have. It is what table.Index.Of returns for an unknown name.
 const absent = -1
@@ -33,6 +46,7 @@ type fileLayout struct {
 // cell returns the position of one of the dataset's columns in a row, or absent.
 func (l *fileLayout) cell(column int) int {
 	column = l.order.Of(column)
+	// Typed rows do not store the ignored columns at the end of Names.
 	if l.Unpacked.Format == format.Typed.Name && column >= l.Cells {
 		return absent
 	}
@@ -124,6 +138,7 @@ func (s *Schema) checkOverlap(layouts []*fileLayout) error {
 		place := l.path
 		lacking := columnuse.Without(widest.columns(), l.columns())
 		if l.Unpacked.Format == "" {
+			// The header of a text file is its first line that is not empty.
 			place = fmt.Sprintf("%s:%d", l.path, l.Blanks+1)
 		}
 		return param.Errorf(param.Invalid, "%s: has no column %s, which %s has: all files must have the same columns "+
@@ -189,6 +204,7 @@ func (s *Schema) addKeys() error {
 		}
 		s.names = append(s.names, key)
 	}
+	// The keys of directories above the dataset become columns only if they are needed and the files lack them.
 	outer := s.policy.NeededOuterKeys(s.listing.outerKeys, s.names)
 	s.names = append(s.names, outer...)
 	s.keyColumns = len(keys) + len(outer)
@@ -239,6 +255,7 @@ func (s *Schema) addKinds(kinds map[string]string) {
 		s.kinds = maps.Clone(kinds)
 		return
 	}
+	// Under data rules older than AddedColumns, a column that the first file lacks counts as a disagreement.
 	mayAdd := s.policy.Rules().Has(compat.AddedColumns)
 	for name, kind := range kinds {
 		if known, isKnown := s.kinds[name]; known != kind && (isKnown || !mayAdd) {

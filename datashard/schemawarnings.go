@@ -16,6 +16,11 @@ import (
 // This file words the warnings about data that can be read, but perhaps not as its user expects: files and columns that
 // are left out, and names or notations that are guessed. The scan puts them into the manifest. A warning has a code, by
 // which other packages recognize it; those that they need are exported.
+//
+// s.layouts has the header of each file, and s.distinct the same without repetitions. s.unpacked has what Parquet and
+// Arrow files declare, and s.kinds the declared type of each column. Spec.Read is data.read, in which a column is
+// Undecided unless the job sets its type. s.plan is the job's features, and is nil if they are fitted already. It
+// WouldUse a column if the job takes all columns as features (Spec.Automatic) and does not ignore this one.
 
 // The codes of the manifest's warnings about headers.
 const (
@@ -45,6 +50,7 @@ func (s *Schema) warnings() (all []param.Warning) {
 
 // vocabularyWarnings says that the words of the vocabulary file may not be those of the columns.
 func (s *Schema) vocabularyWarnings() (all []param.Warning) {
+	// allWords is 0 unless the vocabulary was cut to the number of columns that the data declares.
 	if s.allWords > 0 {
 		all = append(all, param.Warningf(LongerVocabularyWarning, "%s: has %d words, but the documents declare only "+
 			"%d, as gensim does without id2word: the words are right only if the documents were written with this "+
@@ -78,7 +84,9 @@ func (s *Schema) typedColumnWarnings() (all []param.Warning) {
 	return all
 }
 
-// textVectorWarnings names the columns whose strings hold vectors that are not read as such.
+// textVectorWarnings names the columns whose strings hold vectors that are not read as such. Such a string is like
+// "[0.1, 0.2]". Lengths has the vectors whose elements could be columns, and Widths those that are so long that they
+// can only be read as sparse rows.
 func (s *Schema) textVectorWarnings() (all []param.Warning) {
 	// The first file with rows says which columns of text seem to hold vectors.
 	hasRows := func(l *fileLayout) bool { return !l.Blank && !l.NoRows }
@@ -113,6 +121,8 @@ func (s *Schema) absentColumnWarnings() (all []param.Warning) {
 	var told []string // the columns that have a warning already
 	for _, l := range s.distinct {
 		var names []string
+		// order has the position of each of the dataset's columns in the file's rows. It is nil if the file has them
+		// all in order.
 		for k, cell := range l.order {
 			if cell == absent && !s.policy.Ignores(s.names[k]) {
 				names = append(names, s.names[k])
@@ -141,7 +151,8 @@ func (s *Schema) doubtWarnings() []param.Warning {
 
 // Unlike compares the files of a stream's segment with its head, whose transform is t. It returns the columns that are
 // new and that the job would have used, and the inputs of the model that some file lacks. New fields of jsonl are found
-// only in the beginnings of files.
+// only in the beginnings of files. The head is the stream's first rows, to which the features were fitted, and
+// Source.Like is its manifest.
 func (s *Schema) Unlike(t *feature.Transform) (added, lacking []string) {
 	like := s.source.Like
 	spec := &s.source.Spec

@@ -17,6 +17,11 @@ import (
 // This file loads a sample of thousands of short runs of consecutive rows, for Loader.loadSample under
 // Source.ShortRuns. A run is far shorter than a decoded block, and not worth a request of its own, so neighboring runs
 // are loaded together. As in peerparse.go, the trainer that holds their split may be asked to parse them.
+//
+// Such a sample represents sorted data better than whole shards do. A run is described by a plan.Shard without an ID. A
+// split is a part of a file, whose rows its holder has decoded and reads in blocks of many. l.distributed says that
+// several trainers share the rows. A runKey is the hash of all that the parsed rows of a run depend on, by which a
+// holder checks that it would parse them as the asking trainer does. keyedRun encodes and decodes rows under that key.
 
 // spreadRuns divides the rows into runs of the given length, and yields them in groups. Each run starts about 0.618
 // (the golden ratio) of the dataset after the previous one, wrapping around. So any prefix of the runs is spread
@@ -27,6 +32,8 @@ func spreadRuns(rows, length int64, groupRuns int) iter.Seq[[]plan.Shard] {
 		step, end = end, step+end
 	}
 	return func(yield func([]plan.Shard) bool) {
+		// Consecutive Fibonacci numbers have no common factor, so the steps reach every run below end exactly once.
+		// Runs beyond the last row are skipped.
 		for first, left := int64(0), rows; left > 0; {
 			var group []plan.Shard
 			for ; left > 0 && len(group) < groupRuns; first = (first + step) % end {

@@ -18,6 +18,11 @@ import (
 // it from a job file, a saved model or the flags of a command, and pass it to List, Start or Open.
 //
 // Its JSON is hashed into the keys of cached scans and revisions. Fields with the tag "-" stay out of these keys.
+//
+// The transform is the fitted preprocessing, which turns raw rows into features. Sparse rows, such as libsvm, have
+// numbered features instead of named columns. Partition keys are the keys of key=value directories. A vector is a cell
+// with a list of numbers, and is wide if it has too many for a column each. Tags are lists of strings. Data is profiled
+// when a command describes its columns, without training on it.
 
 // Source describes a dataset: its location, its format, and the features to extract from it.
 type Source struct {

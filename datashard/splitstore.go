@@ -18,6 +18,11 @@ import (
 // This file keeps the splits of a dataset that this process has read. A split passes through two states, each reached
 // once and on demand. It is open when its header is known and its data has random access, which may take decompressing
 // it. It is decoded when its rows have also been found and indexed. extent.go reads rows from decoded splits.
+//
+// A split is a part of a file that one trainer can decode by itself, such as a byte range of text or some row groups of
+// a Parquet file. The scan decodes the splits that it is given, and a reader any other whose rows it cannot get from
+// another trainer. The shuffle (package shuffle) is the exchange that brings all rows of a user or a ranking group to
+// one trainer; the store only owns its memory.
 
 // SplitStore holds the splits that this process has opened or decoded, and serves their rows to other trainers. Each
 // Scanner has one. It is safe for concurrent use.
@@ -110,11 +115,14 @@ func (st *SplitStore) decode(ctx context.Context, id plan.SplitID) (*rowindex.De
 		if state.decoded.Load() != nil {
 			return nil
 		}
+		// Parquet and Arrow rows are indexed while the split is opened, and Table has the result. Text is scanned now.
 		s := opened.Table
 		if s == nil {
 			s, err = st.decoder.TextScanner().Scan(ctx, id, opened)
 		}
 		if err == nil {
+			// Filtered counts the rows that data.where has left out. The digest is a hash of the header and the rows,
+			// by which nodes check that they have read the same split.
 			s.Scan.Filter = opened.Filtered
 			s.Digest = s.Scan.Digest()
 			state.decoded.Store(s)

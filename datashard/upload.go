@@ -13,6 +13,10 @@ import (
 
 // This file has the client's side of an upload: choosing the local files that are sent to a cluster which cannot see
 // them (docs/adr/0047-uploads.md). The nodes then read them as an objectstore.Uploaded.
+//
+// node/upload is the caller. A Delta or Iceberg table is a directory of Parquet data files, with metadata that says
+// which of them belong to it. A source may read only some, because of data.where or last_partitions, which select among
+// key=value partitions. A listing's lake is that table: All has its data files before this selection.
 
 // ListUpload returns the local files that another machine needs in order to read a source, and the details that it
 // cannot infer from these files, such as the format. For a Delta or Iceberg table they are all files in its directory,
@@ -46,6 +50,7 @@ func ListUpload(ctx context.Context, s Source) (u job.Upload, files []string, er
 	}
 	for _, f := range l.storedFiles() {
 		files = append(files, f.Path)
+		// A libsvm file may have the sizes of its ranking groups in a second file.
 		if f.Queries != nil {
 			files = append(files, f.Queries.Path)
 		}
