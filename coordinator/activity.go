@@ -2,6 +2,16 @@ package coordinator
 
 // This file tells users what a job is doing, how far it is, and how long that step will take (Status.Activity). The
 // Machine has it measured with each Tick, and asks for it in Status. No scheduling decision depends on it.
+//
+// The activity follows from the phase, and from these parts of the job:
+//   - Work units are the pieces of work on the data outside of rounds, such as scanning a split or evaluating some
+//     shards. units.progress is the fraction of the current ones that is done, and units.batchSet says what they are
+//     for.
+//   - The workflow fills in the Outlook of a Status: Progress, from 0 to 1, and Converges, which says that the job may
+//     end before its last epoch. Its Progress is then only an estimate.
+//   - A pace (outlook.go) takes the progress at several times, and extrapolates the time that is left.
+//   - A trial is one of the training runs of a hyperparameter search within the job. Tuning is such a search that
+//     trainers run on a sample, in the phase Fitting.
 
 import (
 	"fmt"
@@ -101,6 +111,7 @@ func (m *activityMeter) currentActivity(s *Status) (name string, progress *float
 		return "building the features", nil
 	case m.phase == Preparing:
 		return "preparing", nil
+	// The job trains, validates an epoch or scores a trial. To the user, all of that is training.
 	case t.working() || m.phase == Evaluating && t.inTrial():
 		if share := m.loadedShare(); m.phase == Training && share < 1 {
 			return "loading the rows", &share
@@ -112,6 +123,7 @@ func (m *activityMeter) currentActivity(s *Status) (name string, progress *float
 	case m.phase == Evaluating:
 		return "evaluating", m.units.progress()
 	case m.phase == Saving:
+		// saver.saved is the fraction of the parameters that the node which writes the model has written.
 		if saver := m.members.find(m.model.saver.Node); saver != nil && saver.saved > 0 {
 			progress = new(saver.saved)
 		}
@@ -124,6 +136,8 @@ func (m *activityMeter) currentActivity(s *Status) (name string, progress *float
 // It is 1 after that pass, and for other methods, which train while they load.
 func (m *activityMeter) loadedShare() float64 {
 	p := m.data.plan
+	// The first pass has ended once the ranges are one epoch (PerEpoch rounds) beyond the version that this run began
+	// with.
 	if !m.job.Method().FullBatch() || m.ranges.version() >= m.checkpoints.resumedFrom+param.Version(p.PerEpoch) {
 		return 1
 	}
@@ -143,7 +157,8 @@ func (m *activityMeter) loadedRows() (rows int64) {
 var longPassRows int64 = 1 << 24
 
 // earlyPassShare returns how far the current pass of a converging method is. ok is false if passes are short, or once
-// the convergence so far tells the time left for all training.
+// the convergence so far tells the time left for all training. Nor does it apply to a method with ReadsOnce, whose
+// workers keep their rows, and load none after the first pass.
 func (m *activityMeter) earlyPassShare(s *Status) (share float64, ok bool) {
 	rows := m.data.plan.Train.Rows
 	method := m.job.Method()
@@ -208,6 +223,7 @@ const earlyConvergence = 0.15
 func (m *activityMeter) describe(s *Status, now time.Time) *JobActivity {
 	name, progress := m.currentActivity(s)
 	switch a := &m.current; {
+	// The job waits for the cluster if it lacks a trainer or a server.
 	case name == "" || s.Owner == clusterOwner:
 		return nil
 	case name != a.name: // it has only just begun
@@ -219,6 +235,7 @@ func (m *activityMeter) describe(s *Status, now time.Time) *JobActivity {
 	default:
 		left := a.pace.until(now, 1)
 		if name == trainingActivity {
+			// This adds the second fit of data.refit, and caps the time at run.time_limit.
 			left = m.flow.(*trainingWorkflow).budget.leftOfJob(left)
 		}
 		return &JobActivity{Name: name, Progress: progress, Left: left, Elapsed: now.Sub(a.began)}

@@ -3,6 +3,14 @@ package coordinator
 // This file is the second half of a takeover, in which a restarted or newly elected coordinator continues a job.
 // Recover (takeover.go) has rebuilt the Machine from its stored state. The machine now collects a NodeInventory from
 // each node, and Machine.reconcile decides from these whether the work goes on in place, rolls back, or starts over.
+//
+// An inventory lists what a node still has of the job: its ranges and replicas with their era, its workers, and
+// whether it has opened the data (Prepared). Any is false if it has nothing at all. The stored state says where the
+// last coordinator had put things, and may be out of date:
+//   - rangeSet.servers has the server of each range, and rangeSet.moving the one range that was moving, if any.
+//   - rangeSet.replicas has the replica of each range. Its view is a serial number that tells it from earlier
+//     replicas. A server lists a replica under the ID id.Copy(view), from which Original and View return the two
+//     parts.
 
 import (
 	"fmt"
@@ -86,7 +94,8 @@ func (m *Machine) reconcile() {
 	}
 	m.takeover = nil
 	switch {
-	case !t.anyHasState() && m.checkpoints.stopReason != "": // there is nothing left to save
+	// A user has asked the job to stop after a last checkpoint, but there is nothing left to save.
+	case !t.anyHasState() && m.checkpoints.stopReason != "":
 		m.stop(m.checkpoints.stopReason)
 	case !t.anyHasState() && m.job.Run.Resume == "never":
 		m.fail(fmt.Errorf("the cluster was restarted, and run.resume is never: continue with parley job resume %s",
@@ -154,6 +163,7 @@ func (t *coordinatorTakeover) adopt() {
 		x.hadState = h.Any
 		t.ranges.era = max(t.ranges.era, h.Era)
 		if len(h.Ranges) > 0 {
+			// The node was given ranges, so its access to the checkpoints need not be probed again.
 			x.storage = storageVisible
 		}
 		if h.Prepared {
@@ -163,6 +173,7 @@ func (t *coordinatorTakeover) adopt() {
 	}
 	t.emit(Event{Kind: "recovery", Message: "the coordinator was away, and has taken the job over"})
 	r := t.ranges
+	// The ranges exist already, so the Machine must not have them created. Missing ones are handled as failures.
 	r.createSent = true
 	r.created = map[param.NodeID]bool{}
 	t.dropStaleRanges(r.era)
@@ -257,6 +268,7 @@ func (r *rangeSet) settleMove(t *coordinatorTakeover) {
 		r.moving = nil
 		r.servers[v.id] = v.to
 		r.replicas[v.id] = replica{}
+	// The range was lost after its arrival, or with one of the two servers. adopt then treats it as missing.
 	case v.arrived || r.members.find(v.from) == nil || r.members.find(v.to) == nil:
 		r.moving = nil
 	}
@@ -270,6 +282,7 @@ func (r *rangeSet) settleReplicas(t *coordinatorTakeover) {
 		}
 		r.replicas[id] = replica{}
 		if r.job.Run.Replicas > 1 && t.has(r.servers[id], id) {
+			// An order without a destination has the server stop replicating the range.
 			r.send(r.servers[id], Order{Copy: &ReplicateOrder{Range: id}})
 		}
 	}

@@ -2,6 +2,14 @@ package coordinator
 
 // This file words the evidence and the advice for each cause of delay that a diagnosis (bottleneck.go) can find. The
 // sentences become the summary of the utilization in a job's report.
+//
+// A phase is given by its index in workPhases, and a share is a fraction from 0 to 1. The fields of the diagnosis are:
+//   - all has the measured process of each node. Its share(phase) is the fraction of its Cores that it kept busy.
+//   - clock has the job's seconds in each phase, and in(allPhases) adds them up.
+//   - link is the node and the direction with the most bytes. Ratio is these bytes over the mean of all trainers and
+//     servers, and PeakRate is in bytes per second.
+//   - placement.bounds limits the job's nodes. Gathered says that the job has itself chosen to run on one node, and
+//     ungathered returns only the limits that the user has set.
 
 import (
 	"fmt"
@@ -52,6 +60,7 @@ func (d *diagnosis) explainPhase(phase int, idle float64) string {
 	case phase == trainingPhase && !d.job.Method().FullBatch():
 		advice += " or run.batch"
 	}
+	// One node is named if it was nearly always busy (80%), and clearly busier than the other trainers (by 25 points).
 	if node, busy, others := d.busiestNode(phase); busy >= nearlyBusy && busy-others >= clearLead {
 		advice = fmt.Sprintf("node %s worked %.0f%% of that time; %s", node, 100*busy, advice)
 	}
@@ -107,11 +116,15 @@ func (d *diagnosis) spreadRanges(node param.NodeID) string {
 	ranges := len(d.ranges.servers)
 	limit := d.placement.bounds.ungathered().Servers
 	method := d.job.Method()
-	divisible := method.AlignKeys < kind.MaxInferenceColumns // else one range holds the method's largest model
+	// Ranges begin at multiples of AlignKeys parameters. The method of model.inference sets that so high that one
+	// range holds its largest model, which further ranges therefore cannot spread.
+	divisible := method.AlignKeys < kind.MaxInferenceColumns
 	switch {
 	case !slices.Contains(holders, node) || len(holders) >= trainers: // it has no ranges, or they are spread already
 	case limit > 0 && limit <= len(holders):
 		return "raise the job's limit on servers (run.max_servers)"
+	// Every server has a range already. New servers would get some if there are more ranges than servers, or if
+	// run.ranges is left to grow with the servers (AutoRanges).
 	case servers <= len(holders) && (ranges > servers || divisible && method.FullBatch() && d.job.AutoRanges):
 		return "give the trainers the role ps too, so that they share the parameters"
 	case servers <= len(holders) && divisible:

@@ -4,6 +4,17 @@ package coordinator
 // little parallel work. usageMeter.utilization calls it for the report, and advice.go words the findings. A phase is
 // given by its index in workPhases. The thresholds affect only that text. Each is a judgement between missing a real
 // cause and blaming noise.
+//
+// Throughout, a share is a fraction from 0 to 1, of some time or of some cores. The evidence is a processUse
+// (utilization.go) for each process that has run nodes of the job:
+//   - Cores is the number of cores that it may use, and share(phase) the share of them that it kept busy.
+//   - in(phase).present is the number of seconds for which it was a member in that phase. in(phase).contended is in
+//     core-seconds: what it could not have used, because other programs had the cores.
+//   - speed is that of its cores relative to the other trainers'. It is 1 unless the job has found the node slow, and
+//     given it less work. timedPasses says that this was measured in training, and not only while it read the data.
+//
+// A second source is each worker's time in the steps of its rounds: reading rows, computing, pushing, waiting for the
+// next version to exist, and pulling it.
 
 import (
 	"cmp"
@@ -52,7 +63,9 @@ type diagnosis struct {
 	all []processUse
 	// clock is the job's time in each phase.
 	clock phaseSeconds
-	// splits has, for each phase, how each process of all has divided its time.
+	// splits has, for each phase, how each process of all has divided its seconds. It has nothing to do with the
+	// splits of files. The field transferring is an estimate: the bytes that computing has not hidden, divided by the
+	// highest rate seen on the link.
 	splits [len(workPhases)][]timeSplit
 	// link is the busiest link, or nil if no bytes were moved.
 	link *artifact.LinkUse
@@ -97,7 +110,10 @@ func (m *usageMeter) newDiagnosis(all []processUse, clock phaseSeconds, workers 
 		rounds:   map[param.NodeID]roundShares{},
 		stalled:  m.recovery.stalled,
 	}
-	var computing phaseSeconds // the least that the busiest node has computed, as a share
+	// splitTime counts no transfers for the share of a phase in which the busiest node computes, since the others then
+	// wait for that node. computing has a lower bound of that share for each phase, not seconds. It is known only for
+	// training, where it is the largest share that any worker has spent computing.
+	var computing phaseSeconds
 	for _, w := range workers {
 		s := w.Spent
 		if total := s.Total().Seconds(); total > 0 {
@@ -126,9 +142,10 @@ func (d *diagnosis) bottleneck() (limitedBy, summary string) {
 	slowest := slices.MinFunc(d.all, func(a, b processUse) int { return cmp.Compare(a.speed, b.speed) })
 	top := delays[0]
 	busy := 1 - idle
-	// The rows that a slow node has handed over count against the network. But slow links also make a node late at
-	// reading, so against the network only the speed of its passes is evidence. Where all machines are
-	// overloaded, it is chance which node was slowest.
+	// A node that was measured as slow has been relieved of work, so the delays may not show it. Other trainers then
+	// fetch its rows, which appears as a delay of the network. The node is therefore named in place of the longest
+	// delay, with two exceptions. If other programs are that delay, it is chance which node was slowest. If the
+	// network is, slow links may have made the node late at reading, so only a speed from training counts.
 	isSlow := slowest.speed <= slowSpeed && top.subject != otherProcesses &&
 		(slowest.timedPasses || top.limitedBy != "network")
 	switch {
@@ -157,6 +174,7 @@ func (d *diagnosis) idleCores(phase int) (idle, contended float64, measured bool
 	var cores float64
 	for _, p := range d.all {
 		if u := p.in(phase); p.Trainer {
+			// All three sums are in core-seconds.
 			cores += float64(u.present * p.Cores)
 			idle += float64(u.present * p.Cores * (1 - p.share(phase)))
 			contended += u.contended
@@ -173,6 +191,8 @@ func (d *diagnosis) idleCores(phase int) (idle, contended float64, measured bool
 func (d *diagnosis) delays() (list []delay) {
 	var failures, node, links, trips, programs phaseSeconds
 	slow, slowBusy, others := d.busiestNode(trainingPhase)
+	// Here a node is slow if it was nearly always busy in training while the other trainers were not, and so waited
+	// for it. It is blamed in each phase in which it has such a lead.
 	isSlow := slowBusy >= nearlyBusy && slowBusy-others >= clearLead
 	for phase, seconds := range d.clock {
 		idle, contended, _ := d.idleCores(phase)
@@ -190,8 +210,10 @@ func (d *diagnosis) delays() (list []delay) {
 		if top, busy, others := d.busiestNode(phase); isSlow && top == slow && busy-others >= clearLead {
 			node[phase] = take(busy - others)
 		}
-		// A node that waits for a core responds late, and the steady traffic of short rounds then resembles a full
-		// link.
+		// Other programs are blamed only if they had at least half of the idle cores. With a mini-batch method they
+		// claim before the links: a node that waits for a core responds late, and the steady traffic of short rounds
+		// then resembles a full link. With any method they claim after the links, so with a mini-batch method they can
+		// get up to twice the contended share.
 		if contended >= idle/2 && !d.job.Method().FullBatch() {
 			programs[phase] = take(contended)
 		}
@@ -200,6 +222,7 @@ func (d *diagnosis) delays() (list []delay) {
 			programs[phase] += take(contended)
 		}
 		if phase == trainingPhase {
+			// Round trips get the time of pushes and pulls that the links have not claimed for moving the bytes.
 			trips[phase] = take(d.exchanging() - links[phase]/max(seconds, 1e-9))
 		}
 		list = append(list, delay{"phase", fmt.Sprintf("The %s phase", workPhases[phase]), float64(left * seconds),

@@ -3,6 +3,11 @@ package coordinator
 // This file has the arithmetic of load balancing: how many workers or ranges each node should get, given its cores and
 // their measured speed (docs/adr/0051-blocks-and-shares.md). The placer (place.go) and the speedMeter (speeds.go) call
 // it.
+//
+// Here a unit is one of the equal things that are divided, and a node's share is its number of units. With a
+// full-batch method, a trainer adds up the contributions of its workers before it pushes them, along a fixed binary
+// tree over all workers. A team is the run of workers below one node of that tree, and costs one push. So a share of
+// 13 workers that begins at a multiple of 8 has three teams, of 8, 4 and 1, and a share of 16 can be a single team.
 
 import (
 	"cmp"
@@ -54,6 +59,7 @@ func sharesOf(nodes []capacity, units int, teamCost float64) []int {
 			break
 		}
 		took := timeWithTeams(nodes, coarse, teamCost)
+		// Among equal nodes, the coarser shares also win if they are no faster, but the finer ones send too much.
 		if took < least || areEqual(nodes) && sendsTooMuch(best, units, teamCost) {
 			best, least = coarse, took
 		}

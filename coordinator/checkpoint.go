@@ -4,6 +4,16 @@ package coordinator
 // chooses a version slightly ahead of the ranges, and sends each server a SnapshotOrder. When all have written their
 // parts, the server of the first range gets a CommitCheckpointOrder, and writes the manifest. Training goes on
 // meanwhile, and also if a checkpoint fails. The workflows decide when to call it.
+//
+// It relies on these terms:
+//   - ranges.version and ranges.newest are the lowest and the highest version that the ranges have reported. In
+//     contrast, checkpointer.newest is the last complete checkpoint, and running the one in progress.
+//   - offReason is not empty if the job has no checkpoints. Nor has a trial, which is one of the training runs of a
+//     hyperparameter search.
+//   - stopReason is not empty once the job was asked to stop. endPending ends the running checkpoint, and then sets
+//     mayStop for such a job.
+//   - A checkpoint is urgent if one was requested because nodes leave. onNodes says that the nodes' own disks hold the
+//     checkpoints, for lack of shared storage.
 
 import (
 	"fmt"
@@ -16,6 +26,7 @@ import (
 // takePeriodic begins a checkpoint if one is due, at a version no later than target. If the job was asked to stop and
 // its final checkpoint has ended, it stops the job.
 func (b *checkpointer) takePeriodic(target param.Round) {
+	// A checkpoint that was scheduled beyond the round at which the method has converged would never be written.
 	b.dropUnreachable(target)
 	if b.ranges.moving == nil && b.running == nil && !b.mayStop {
 		due := b.phase == Training && (b.now.Sub(b.lastEnded) >= b.interval() || b.urgent())
@@ -97,6 +108,7 @@ func (b *checkpointer) abort(err error) {
 	if n := b.newest(); n != nil {
 		last = fmt.Sprintf("the last good one is from round %d", n.Version)
 	}
+	// A job with a failure does not continue: it is trying a last checkpoint, and reports the error at its end.
 	if b.failure == nil {
 		b.emit(Event{
 			Kind:    "failure",
@@ -123,7 +135,7 @@ func (s SnapshotResponse) apply(m *Machine, from *member) {
 	case s.Passed: // try again at once, with more than twice the lead
 		b.running = nil
 		b.minLead = 2*b.lead() + 1
-		// The response lacks a range that the server has now, so it is from before a move.
+	// The response lacks a range that the server has now, so it is from before a move.
 	case slices.ContainsFunc(m.ranges.of(from.Node), func(id param.RangeID) bool { return s.Parts[id] == nil }):
 	default:
 		running.awaited = slices.DeleteFunc(running.awaited, func(n param.NodeID) bool { return n == from.Node })
@@ -134,6 +146,8 @@ func (s SnapshotResponse) apply(m *Machine, from *member) {
 		}
 		if len(running.awaited) == 0 {
 			running.committing = true
+			// The manifest also stores what a resumed job needs beside the parameters: the validation scores so far,
+			// the position of a stream, and the results of the first fit of data.refit.
 			m.send(m.ranges.servers[0], Order{Commit: &CommitCheckpointOrder{
 				Checkpoint: s.Checkpoint,
 				Parts:      running.parts,
@@ -162,6 +176,7 @@ func (c CommitCheckpointResponse) apply(m *Machine, from *member) {
 	}
 	b.lastEnded = m.now
 	b.savedUntil = s.began
+	// heldFor returns the time since s.reached, which it first sets to now if that is still zero.
 	b.lastDuration = heldFor(&s.reached, true, m.now)
 	b.minLead = 0
 	b.lastError = ""
@@ -215,6 +230,7 @@ func (m *Machine) Stop(now time.Time, reason string) {
 		return
 	}
 	b := m.checkpoints
+	// atRest adds the phase Saving, in which the ranges still hold the final parameters.
 	canCheckpoint := m.phase == Training || m.phase == Evaluating || b.atRest()
 	if b.stopReason == "" && b.offReason == "" && !m.inTrial() && m.takeover == nil && canCheckpoint {
 		b.stopReason = reason
@@ -240,8 +256,9 @@ func (m *Machine) StopTimeout() time.Duration { return m.checkpoints.stopTimeout
 // same plan. It is called before anything else.
 func (m *Machine) Resume() { m.checkpoints.resume = true }
 
-// Newest returns the last complete checkpoint, nil for none. Until a requeued job has looked for its checkpoints again,
-// only the version is known.
+// Newest returns the last complete checkpoint, nil for none. Until a requeued job has looked for its checkpoints
+// again, only the version is known. A job is requeued when the driver returns it to the queue, and it searches the
+// location when a server writes the probe file there.
 func (m *Machine) Newest() *Checkpoint {
 	if b := m.checkpoints; b.newest() == nil && b.resumedFrom > 0 && !b.probeWritten {
 		return &Checkpoint{Version: b.resumedFrom}
@@ -262,6 +279,8 @@ func (b *checkpointer) stopTimeout() time.Duration {
 	keys := int64(p.Keys)
 	keysPerSecond := int64(4 << 20)
 	if p.Wide() {
+		// A wide model is stored sparsely, so only the parameters of columns that occur in the data count. This is the
+		// upper estimate of their number.
 		_, keys = p.UsedKeys()
 	}
 	if b.onNodes() {

@@ -2,6 +2,10 @@ package coordinator
 
 // This file has the state of a job's checkpoints. The steps that change it are in checkpoint.go (taking one), probe.go
 // (access to the storage) and lastcheckpoint.go (the one before a failure).
+//
+// The location is the directory or object store to which a job's checkpoints go. A checkpoint is scheduled some rounds
+// ahead of the ranges, so that none has passed its version when the order arrives. That number of rounds is the lead.
+// ranges.version and ranges.newest are the lowest and the highest version that the ranges have reported.
 
 import (
 	"fmt"
@@ -129,7 +133,8 @@ func (b *checkpointer) endPending() {
 // onNodes reports whether the nodes hold the checkpoints on their own disks, for lack of shared storage.
 func (b *checkpointer) onNodes() bool { return b.job.Uploads.Checkpoints != "" }
 
-// urgent reports whether nodes wait for a checkpoint before they leave.
+// urgent reports whether nodes wait for a checkpoint before they leave. That is so if none has ended since they asked,
+// and the job has trained at least one round.
 func (b *checkpointer) urgent() bool {
 	return b.offReason == "" && b.lastEnded.Before(b.requestedAt) && b.ranges.newest() > 0
 }
@@ -149,7 +154,8 @@ func (b *checkpointer) dropAfter(v param.Version) {
 	}
 }
 
-// pending reports whether a requested checkpoint is still outstanding.
+// pending reports whether a requested checkpoint is still outstanding. A trial, which is a training run of a
+// hyperparameter search, takes none.
 func (b *checkpointer) pending() bool { return b.phase == Training && !b.inTrial() && b.urgent() }
 
 // announce logs the checkpoint that a node has just committed.

@@ -2,6 +2,11 @@ package coordinator
 
 // This file checks the classes of a classification job. checkData (datacheck.go) calls it before training, to reject
 // labels that no classifier could learn. The warnings about classes without training rows go into the job's Result.
+//
+// A manifest describes a dataset. Its Labels are the distinct labels, each with its number of Rows, of which Held are
+// held out from training or unused. If there are too many distinct labels to list, MoreLabels is set and Labels is
+// empty. A plan's Keys is the number of parameters, and its Width the number for each column, which grows with the
+// classes.
 
 import (
 	"parley/internal/job/kind"
@@ -11,7 +16,8 @@ import (
 	"parley/internal/plan"
 )
 
-// regressionSetting returns the setting to suggest to a classification job whose labels look numeric.
+// regressionSetting returns the setting to suggest to a classification job whose labels look numeric. That is the
+// first loss of its model kind that takes numbers as labels, or else another kind.
 func regressionSetting(k *kind.Kind) string {
 	for _, loss := range k.Losses {
 		if k.Loss(loss).Labels == objective.Numbers {
@@ -61,6 +67,7 @@ func (d *jobData) unseenClasses(holdout *metric.Summary) []param.Warning {
 		return unseenWarning("data.test", d.test, labels,
 			"add rows of these classes to the training data, or correct their labels")
 	}
+	// Earlier is set in a warm start, whose model may have learned a class from other rows.
 	if holdout == nil || d.train.Earlier != nil {
 		return nil
 	}

@@ -2,6 +2,11 @@ package coordinator
 
 // This file has the state that every component of a Machine embeds, and the methods by which components send orders and
 // log events. Its methods for phases are in phase.go.
+//
+// The components are the types that each own one part of a job's state, such as its ranges, workers or checkpoints.
+// They do no I/O: they append to the queues here, which the driver empties after each input. A job may train more than
+// once. A hyperparameter search makes several trial runs before the final one. With data.refit, a first fit holds rows
+// out to measure the model, and a second fit then trains on all rows.
 
 import (
 	"fmt"
@@ -55,7 +60,8 @@ type jobContext struct {
 	lastComputing time.Time
 	// unreachable has the nodes that would be members if others could reach them.
 	unreachable map[param.NodeID]Member
-	// firstReader has drawn the sample, or else scanned the first split. Of a small data set it has most rows already.
+	// firstReader is the trainer that has read the sample of the rows, or else scanned the first split. It has most
+	// rows of a small dataset already, so a job that trains on one node prefers it.
 	firstReader param.NodeID
 
 	// orders have been sent since the last TakeOutput.
@@ -134,7 +140,8 @@ func (d *jobContext) isEndless() bool { return d.job.Run.Until == job.UntilForev
 // Job returns the job. Once the data is known, it includes the settings that were chosen for it.
 func (d *jobContext) Job() *job.Job { return d.job }
 
-// inTrial reports whether the current training run is a trial of a hyperparameter search.
+// inTrial reports whether the current training run is a trial of a hyperparameter search. Only the job of a trial has
+// Run.Validation, which names the rows that it is scored on.
 func (d *jobContext) inTrial() bool { return d.job.Run.Validation != nil }
 
 // logf emits an event that has only a message and, unless that is empty, a node.

@@ -4,6 +4,16 @@ package coordinator
 // workers pause after an epoch, and the validation rows are evaluated. When that happens depends on the clock, but the
 // model does not: the workers go on as they would after a move. So a pause is never stored, and anything that disturbs
 // it ends it.
+//
+// The trainingWorkflow calls schedulePause with each Tick, checkPause as one of its steps, and reportPause with the
+// metrics. The validation rows are the test data, or else the holdout. A fit is one training of the model, of which
+// data.refit makes two. The pauses depend on these parts of the job:
+//   - stopping.target is the round at which training ends. stopping.timeCut and convergedAt are 0 until the time limit
+//     or convergence has fixed an earlier end.
+//   - budget.rounds.secondsEach is the measured time of a round, or 0 while that is unknown. budget.reachableRound is
+//     the first round at which an order that is sent now can still end the workers.
+//   - workers.releaseAt orders the workers to end before a round. A worker is in the state assigned while it runs, and
+//     finished when it has ended there. One that is unassigned is restarted by the next placement.
 
 import (
 	"cmp"
@@ -57,7 +67,9 @@ func (d *jobData) validationRows() int64 {
 	return d.plan.HeldOut
 }
 
-// mayPause reports whether a job needs pauses, and is not busy with its end or with moving a range.
+// mayPause reports whether a job needs pauses, and is not busy with its end or with moving a range. PausesForCurve
+// holds for supervised models that can be evaluated between epochs, unless run.stop or the method validates them
+// anyway. The trials of a hyperparameter search have no curve, nor has a job that was asked to stop.
 func (v *validationCurve) mayPause() bool {
 	return v.job.PausesForCurve() && v.job.Run.Curve != job.CurveOff && !v.inTrial() && v.data.validationRows() > 0 &&
 		v.stopping.timeCut == 0 && v.stopping.convergedAt == 0 && v.checkpoints.stopReason == "" &&
@@ -76,7 +88,9 @@ func (v *validationCurve) schedulePause() {
 	}
 	since := cmp.Or(c.since, v.enteredAt)
 	cost := c.cost
-	if cost == 0 { // the rows may have to be read as in the phase Fitting, and predicting is half of training
+	// The cost of the first pause is estimated for all training rows, and scaled to the validation rows. They may have
+	// to be read as in the phase Fitting, and predicting them takes half as long as an epoch of training.
+	if cost == 0 {
 		ofAllRows := v.secondsIn(Fitting) + perRound*float64(p.PerEpoch)/2
 		cost = ofAllRows * float64(v.data.validationRows()) / float64(p.TrainRows)
 	}
@@ -84,7 +98,9 @@ func (v *validationCurve) schedulePause() {
 	round += (p.PerEpoch - round%p.PerEpoch) % p.PerEpoch // up to the end of an epoch
 	// These are the seconds of training between the last pause and this one.
 	trained := v.now.Sub(since).Seconds() + float64(perRound*float64(round-v.workers.furthestRound()))
-	if c.since.IsZero() && !v.converges() { // the first point matters most, so the whole fit may pay for it
+	// The first point of the curve matters most, so its cost is set against the time of the whole fit. That time is
+	// known only for a job that cannot end before its last epoch.
+	if c.since.IsZero() && !v.converges() {
 		trained = perRound * float64(v.stopping.target())
 	}
 	due := v.job.Run.Curve == job.CurveFull || trained >= trainingPerPause*(cost+restartSeconds)
@@ -123,6 +139,7 @@ func (v *validationCurve) endPause(cost float64) {
 // reportPause logs the result of a pause, and resumes training. sums is nil if the model cannot be evaluated yet.
 func (v *validationCurve) reportPause(sums map[plan.Set]*metric.Summary) {
 	if set := plan.StopSet(v.job); sums != nil {
+		// The metrics of a classifier are to be those at the decision threshold that the saved model would have.
 		choice.ApplyThreshold(v.job, sums)
 		v.ranges.emitValidation(int(v.pause.round/v.data.plan.PerEpoch), set, sums[set].Metrics())
 	}
@@ -131,7 +148,8 @@ func (v *validationCurve) reportPause(sums map[plan.Set]*metric.Summary) {
 	v.enter(Training)
 }
 
-// validates reports whether the next or current evaluation is that of an epoch, after which training goes on.
+// validates reports whether the next or current evaluation is that of an epoch, after which training goes on. That is
+// so while run.stop has not decided, and for a pause.
 func (t *trainingWorkflow) validates() bool { return t.stopping.active() || t.curve.pause.round > 0 }
 
 // nextHalt returns the round at which the workers will next end.

@@ -3,6 +3,16 @@ package coordinator
 // This file ends training before its natural end, at a round called the cut, and reports where that was. The cut comes
 // from run.time_limit (timelimit.go chooses it by the clock), or from run.cut, with which a user repeats such a run
 // exactly. The trainingWorkflow calls it.
+//
+// A job.Cut, the value of run.cut, has a field for each step that was cut short, and 0 for the others: the choice
+// among drafted models, which runner makes before it submits the job (Choice); the hyperparameter search within the
+// job, whose training runs are called trials (Trial); and training (Round). With data.refit, a first fit holds rows
+// out and a second one trains on all rows. The second has RefitTrial and RefitRound, and NoRefit says that it was
+// skipped.
+//
+// Of earlyStopping, timeCut is the round that the clock has chosen, or 0. target is the round up to which the workers
+// train now, and uncutTarget the same without a cut. active says that run.stop still validates each epoch, so that the
+// target is only the end of the next one. An epoch has PerEpoch rounds.
 
 import (
 	"cmp"
@@ -29,8 +39,9 @@ func (j *earlyStopping) boundary(r param.Round) param.Round {
 	return max(r, p.PerEpoch*param.Round(leastEpochs(p.Job)))
 }
 
-// leastEpochs returns the number of epochs after which a job has a model. A full-batch optimizer keeps a step only when
-// the next pass has shown that it lowers the loss.
+// leastEpochs returns the number of epochs after which a job has a model. A full-batch optimizer keeps a step only
+// when the next pass has shown that it lowers the loss. A method with FinishesOnRequest, that of lsi, needs further
+// passes to turn its state into a model, and has none before it has found a vector for each topic.
 func leastEpochs(j *job.Job) int {
 	if j.Method().Optimizer {
 		return 2
@@ -48,6 +59,7 @@ func (j *earlyStopping) cut() param.Round {
 	if fit.Method().FinishesOnRequest { // such a method carries out a cut itself, in further rounds
 		return 0
 	}
+	// run.cut applies unless the clock has cut already, or this run is a trial, which Run.Validation marks.
 	if _, round := fit.CutOfFit(); round > 0 && j.timeCut == 0 && fit.Run.Validation == nil {
 		return j.boundary(param.Round(round) * j.cutUnit())
 	}
@@ -107,6 +119,7 @@ func (t *trainingWorkflow) postponeCut() {
 		return
 	case t.workers.furthestRound() > j.timeCut: // the order came too late
 		j.timeCut = j.boundary(t.workers.furthestRound())
+	// All ranges have reached the cut, but the model there is a poor one. Training goes on to the next possible end.
 	case j.timeCut < j.uncutTarget() && t.ranges.settledAt(j.timeCut) && t.ranges.status[0].hasStartedOver():
 		j.timeCut = j.boundary(j.timeCut + 1)
 	default:
@@ -119,7 +132,9 @@ func (t *trainingWorkflow) postponeCut() {
 
 // hasStartedOver reports whether a search for the L2 strength has begun another fit from scratch, which has yet to
 // regain most of what the earlier ones had gained. It need not regain all, since their paths end beyond the best
-// strength.
+// strength. The method makes that search itself, by cross-validation: for each fold it trains along a path of
+// decreasing strengths. Tallies has an entry for each epoch, whose Step.Fold is above 0 in the search. acceptedLoss is
+// the training loss of the last point that the method had accepted by an epoch.
 func (r RangeStatus) hasStartedOver() bool {
 	// most is the share of the earlier gain in loss that the new fit must have regained. A higher share would overrun
 	// the time limit by more, and a lower one would save a worse model.
@@ -137,7 +152,9 @@ func (r RangeStatus) hasStartedOver() bool {
 
 // cutSoFar returns the run.cut that repeats the job up to the end of the current fit.
 func (t *trainingWorkflow) cutSoFar() job.Cut {
+	// A method with FinishesOnRequest reports in its outcome the round in which it was asked to finish.
 	c := job.Cut{Choice: t.job.Run.GivenCut().Choice, Round: int(t.ranges.status[0].outcome().Cut)}
+	// Trials count from 1. Some kinds, such as als, search on a sample instead, and the manifest then has the cut.
 	c.Trial = cmp.Or(slices.Index(t.trials.scores, skippedTrial)+1, t.data.train.CutTrial)
 	if t.stopping.isCut() {
 		c.Round = int(t.stopping.cut() / t.stopping.cutUnit())
@@ -155,6 +172,7 @@ func (t *trainingWorkflow) reportCut(r *Result) {
 	if t.stopping.isCut() { // the advice of that warning is to allow more epochs
 		r.Warnings = slices.DeleteFunc(r.Warnings, func(w param.Warning) bool { return w.Code == "not_converged" })
 	}
+	// There is nothing to report if nothing was cut, or if the user has asked for the cut with run.cut alone.
 	if c == (job.Cut{}) || !t.hasTimeLimit() && t.job.Run.Cut != nil {
 		return
 	}

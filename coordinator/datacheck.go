@@ -3,6 +3,16 @@ package coordinator
 // This file rejects data before a job trains on it: manifests that are malformed, and labels or sizes that do not suit
 // the model. The scan calls checkManifests, the fitter checkTransform, and the planner checkData. The checks keep no
 // state, and each error about the user's data says what to change.
+//
+// A manifest describes a dataset as the trainers have found it. The checks read these parts of it:
+//   - Labels are the distinct labels. Each has a Name if it is categorical, and otherwise only a Value. If there are
+//     too many to list, MoreLabels is set and Labels is empty.
+//   - Least is the smallest label. It is nil unless the labels are numbers.
+//   - Bad has the numbers of the rows that are quarantined as malformed.
+//   - Transform and Lists are the fitted preprocessing and its dictionaries of categories.
+//
+// RowLoss is the loss that the job minimizes, and its Labels says which type of labels that needs. Loss.Formula is nil
+// unless the loss is a user's own expression.
 
 import (
 	"fmt"
@@ -42,6 +52,7 @@ func checkManifest(m *plan.Manifest) error {
 			return param.Errorf(param.Invalid, "malformed manifest: bad row %d", row)
 		}
 	}
+	// Folds is the division of the rows by data.split, which only the later phase Fitting may add.
 	if m.Folds != nil {
 		return param.Errorf(param.Invalid, "malformed manifest: it is already split")
 	}
@@ -100,6 +111,7 @@ func checkBinary(j *job.Job) error {
 	} else if j.Data.NegativeRate == 0 {
 		return nil
 	}
+	// With ExpectedLabel, numeric labels are learned as classes, but the model predicts a number.
 	if j.Model.RowLoss().Labels == objective.TwoClasses && !j.Model.ExpectedLabel {
 		return nil
 	}
@@ -113,7 +125,9 @@ type Checker interface {
 	Check(*plan.Plan) error
 }
 
-// checkSize rejects a model that does not fit the data's columns, or is too large.
+// checkSize rejects a model that does not fit the data's columns, or is too large. A Dense kind stores all of its
+// parameters. One that is also InParts, as topic models are, need not fit into one node's memory, and has a higher
+// limit.
 func checkSize(hooks kind.Hooks, p *plan.Plan) error {
 	if h, ok := hooks.(Checker); ok {
 		if err := h.Check(p); err != nil {
@@ -131,10 +145,12 @@ func checkSize(hooks kind.Hooks, p *plan.Plan) error {
 		return param.Errorf(param.Invalid, "%s: there are %d columns, but the limit of model.kind %s is %d: "+
 			"use fewer (data.hash.bits, data.text.max_terms)",
 			p.Train.Files[0].Path, columns, m.Kind, plan.MaxTopicColumns)
+	// Bias is the index of the first parameter after those of the columns, and so their number.
 	case m.About().Dense && p.Bias() > mostDense:
 		return param.Errorf(param.Invalid, "%s: model.%ss %d of %d columns would be %d parameters, "+
 			"but the limit is %d: use fewer columns (data.hash.bits, data.text.max_terms)",
 			p.Train.Files[0].Path, m.About().Component, m.Topics, columns, p.Bias(), mostDense)
+	// A wide model is too large for dense storage, so a round must not touch all of its parameters.
 	case p.Wide() && m.L2 > 0 && !p.Job.Method().FullBatch() && p.Job.Optimizer.Kind != "ftrl" &&
 		p.Job.Run.Consistency != "bsp":
 		return param.Errorf(param.Invalid, "%s: with run.consistency %s, model.l2 changes all of the model's %d "+
@@ -192,6 +208,7 @@ func checkCounts(p *plan.Plan, test *plan.Manifest) error {
 	train := p.Train
 	name := p.Job.Model.Kind
 	what := "counts"
+	// The variance of counts is proportional to their mean (Poisson). Higher powers are for continuous amounts.
 	if p.Job.Model.VariancePower() > 1 {
 		what = "amounts"
 	}

@@ -3,6 +3,14 @@ package coordinator
 // This file decides at which round training ends, and implements run.stop. The trainingWorkflow asks
 // earlyStopping.target how far the workers are to train, and calls scoreEpoch with each validation. cut.go adds the
 // ends that a time limit sets.
+//
+// An epoch has plan.PerEpoch rounds, and the whole run at most plan.Rounds. The job has these settings and states:
+//   - StopByEvaluation is run.stop if the coordinator has to apply it. It is nil if the method validates within its
+//     own rounds (Method().Validates), and in the second fit of data.refit, which trains on all rows.
+//   - ChosenEpochs is the number of epochs that such a second fit has taken over from the first, and otherwise 0.
+//   - A cut is an earlier end that run.time_limit or run.cut sets. isCut says that it comes no later than the uncut
+//     target.
+//   - A trial is one of the training runs of a hyperparameter search, whose score is a loss.
 
 import (
 	"fmt"
@@ -72,8 +80,9 @@ func (j *earlyStopping) uncutTarget() param.Round {
 // epochs returns how many whole epochs the model has learned at the target.
 func (j *earlyStopping) epochs() int { return int(j.target() / j.data.plan.PerEpoch) }
 
-// scoreEpoch records the validation score of an epoch, then starts the next epoch or keeps the best one. If sums has a
-// summary with sample weights (plan.SetWeighted), that one decides.
+// scoreEpoch records the validation score of an epoch, then starts the next epoch or keeps the best one. sums has the
+// sums from which the metrics of each evaluated set of rows follow. If it has plan.SetWeighted, the validation rows
+// weighted by their classes, that one decides.
 func (t *trainingWorkflow) scoreEpoch(sums map[plan.Set]*metric.Summary) {
 	j := &t.stopping
 	stop := t.job.Run.Stop
@@ -98,6 +107,8 @@ func (t *trainingWorkflow) scoreEpoch(sums map[plan.Set]*metric.Summary) {
 	n := len(j.scores)
 	t.ranges.emitValidation(n, set, metrics)
 	t.units.reset()
+	// The job returns to its best epoch when patience or epochs are used up. A time limit may have it return earlier,
+	// or not at all if the time does not suffice to train up to that epoch again.
 	returns := t.budget.limitStopping(j.exhausted())
 	if !returns {
 		t.workers.unassignAll() // the next epoch begins on the ranges as they are
@@ -116,6 +127,8 @@ func (t *trainingWorkflow) keepBest(why string) {
 		t.startEvaluation()
 		return
 	}
+	// The parameters of the best epoch were not kept. The job rolls back to the last checkpoint that is not beyond it,
+	// or to the start, and trains up to it again.
 	t.checkpoints.dropAfter(param.Version(t.stopping.target()))
 	t.recovery.rollback()
 	t.recovery.resumedVersion = 0 // training now ends at the best epoch, so recovery must not wait for a later round

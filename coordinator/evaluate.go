@@ -3,6 +3,16 @@ package coordinator
 // This file runs the phase Evaluating of a trainingWorkflow. The rows are divided into work units, trainers measure the
 // model on them, and the merged metrics decide what follows: more training, the next trial, or the phase Saving. The
 // same steps serve the validation of an epoch, a trial of a search, and the final evaluation.
+//
+// A work unit is some shards of one set of rows, and its result is a metric.Summary: sums that can be merged, from
+// which the metrics follow. The sets are the training rows, the test data, the holdout, the rows on which a trial is
+// scored (SetValidation), and the rows of run.stop weighted by their classes (SetWeighted). What an evaluation is for
+// shows in these conditions:
+//   - inTrial: the run is one of the trials of a hyperparameter search, and needs only its score.
+//   - validates: training goes on afterwards. Either run.stop validates each epoch (stopping.active), or the workers
+//     have paused for a point of the validation curve (curve.pause.round > 0).
+//   - Otherwise the evaluation is final. With data.refit, that of the first fit is followed by a second fit on all
+//     rows.
 
 import (
 	"cmp"
@@ -35,6 +45,7 @@ func (t *trainingWorkflow) startEvaluation() {
 	if p := t.data.plan; t.stopping.active() && p.WeighsStop() {
 		t.addEvaluation(plan.SetWeighted, cmp.Or(t.data.test, p.Train))
 	}
+	// The result is used only once the ranges have reported their last version, so they are asked for it now.
 	t.ranges.poll()
 }
 
@@ -54,8 +65,10 @@ func (t *trainingWorkflow) addEvaluation(set plan.Set, data *plan.Manifest) {
 
 // placeUnits distributes the units of an evaluation, and acts on its result when all are done.
 func (t *trainingWorkflow) placeUnits() {
+	// settled says that all ranges have reached the round at which the workers have ended, and that none is moving.
 	settled := t.ranges.settledAt(t.nextHalt())
-	// Workers that are released at a cut or a pause do not wait for the last version, so the evaluation must.
+	// Workers that were told to end early, by the time limit or for a pause, do not wait until the ranges have applied
+	// their last round, so the evaluation must.
 	if !settled && (t.stopping.timeCut > 0 || t.curve.pause.round > 0) {
 		return
 	}
@@ -63,6 +76,7 @@ func (t *trainingWorkflow) placeUnits() {
 		return Order{Evaluate: list}
 	})
 	if !evaluated && settled && !t.inTrial() && !t.validates() && !t.job.Data.Refits() {
+		// These parameters are final, so the coordinator's node may begin to write them during the evaluation.
 		t.model.saveAhead()
 	}
 	if !evaluated || !settled {
@@ -75,6 +89,7 @@ func (t *trainingWorkflow) placeUnits() {
 	case err != nil:
 		t.checkpoints.failAfterCheckpoint(err)
 	case t.inTrial():
+		// The score is the loss above that of perfect predictions, so that ratios of scores are meaningful.
 		t.nextTrial(Score(sums[plan.SetValidation].ExcessLoss()))
 	case t.stopping.active():
 		t.scoreEpoch(sums)
@@ -123,7 +138,9 @@ func (t *trainingWorkflow) save(sums map[plan.Set]*metric.Summary) {
 	t.enter(Saving)
 	t.planner.recordL2()
 	t.model.record(sums)
-	if t.job.Model.About().PartsOnWorkers { // the first units are those of the training rows
+	// In a kind such as als, each worker holds a part of the model, which must be fetched from the trainer that has
+	// evaluated its rows. The first units are those of the training rows, one for each worker.
+	if t.job.Model.About().PartsOnWorkers {
 		t.model.trainers = buffer.Map(t.units.list[:t.job.Run.Workers], func(u *workUnit) string { return u.address })
 	}
 	t.emit(buffer.Map(t.model.threshold.Decisions, settingEvent)...)
@@ -138,6 +155,7 @@ func (t *trainingWorkflow) save(sums map[plan.Set]*metric.Summary) {
 func (t *trainingWorkflow) endFit() {
 	_, chooses := t.hooks.(EpochChooser)
 	refits := t.job.Data.Refits() && t.model.sums[plan.SetHoldout] != nil
+	// The second fit is skipped if the first was cut short, if run.cut says so, or if the time left is too short.
 	t.refitSkipped = refits && t.budget.skipsRefit(0)
 	switch {
 	case !refits || t.refitSkipped:

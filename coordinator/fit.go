@@ -2,6 +2,15 @@ package coordinator
 
 // This file runs the phase Fitting for a trainingWorkflow. In each pass over the data, trainers return statistics for
 // work units, and background tasks merge them. The last step, on a sample, is in sample.go.
+//
+// A work unit is some shards that one trainer reads. Its plan.Set says what for: SetSplit to search the boundaries of
+// data.split, SetTrain and SetTest to collect statistics, and SetSample and SetBaseline for the sample. Large counts
+// of categories stay on the trainers, divided into partitions. When all rows are read, a unit of SetCategories merges
+// each partition on a trainer. units.distribute sends out the open units and reports whether all are done, and
+// units.reopen has those of some sets read again.
+//
+// A manifest describes a dataset. That of the scan says where the rows are, and carries to the trainers what earlier
+// passes have found. The final one also has the fitted features, and goes to planJob (sample.go).
 
 import (
 	"fmt"
@@ -33,6 +42,7 @@ func (x *fitter) start(s ScanResponse) {
 	switch {
 	case x.job.Data.Split != nil:
 		x.startSplitting(s.Train, s.Test)
+	// The scan has found that all rows must be read before there can be a plan.
 	case s.Fit:
 		x.startFitting(s.Train, s.Test)
 	default:
@@ -56,6 +66,7 @@ func (x *fitter) add(from *member, r FitResponse) {
 		x.sampled(set, from, r.Fit)
 	case set == plan.SetCategories:
 		merge("data.train", func() error {
+			// r.Memory owns the bytes of r.Fit, and must stay reachable while they are read.
 			defer runtime.KeepAlive(r.Memory)
 			return datastats.AddReduced(f.train, f.test, r.Fit)
 		})
@@ -80,7 +91,8 @@ type featureFit struct {
 	trainScan *plan.Manifest
 	// testScan is the same for the test data, or nil.
 	testScan *plan.Manifest
-	// sources is the input of the units of plan.SetCategories. It is nil until all rows are read.
+	// sources says which trainers hold counts of categories, as the input of the units of plan.SetCategories. It is
+	// nil until all rows are read.
 	sources []byte
 	// concluding says that all units are read, and a background task is finishing the pass. The steps of sample.go set
 	// it from the start, so that advance leaves their end to them.
@@ -124,9 +136,14 @@ func newFitting(j *job.Job, train, test *plan.Manifest) (f *featureFit, err erro
 // nextPass returns another pass if this one has shown that columns must be parsed as other types, or has only surveyed
 // the text. Otherwise it returns nil. The training data decides the types of both datasets.
 func (f *featureFit) nextPass(j *job.Job) (*featureFit, error) {
+	// The scan has guessed that some columns are datetimes, and the pass has read them so. If that was wrong, the
+	// types are inferred again without the guess.
 	if f.trainScan.LikelyTimes != nil && !f.train.ConfirmsTimes() {
 		return f.withTypes(j, nil)
 	}
+	// read has the inferred type of each column, and fits says that the statistics are valid under these types. If
+	// trainScan.Read is set, this pass was given the types already, so they are final. A survey is a pass that has
+	// only counted terms, to choose stop words, stems and phrases.
 	read, fits := f.train.Readings()
 	if fits && (f.test == nil || f.test.Fits(read)) || f.trainScan.Read != nil {
 		next, err := f.train.AfterSurvey(f.trainScan)
@@ -144,6 +161,8 @@ func (f *featureFit) withTypes(j *job.Job, read map[string]string) (*featureFit,
 	train.Read = read
 	train.LikelyTimes = nil
 	if read != nil {
+		// The next pass also needs the columns that have markers among their numbers or times, and the labels that
+		// differ from another only in case.
 		train.Marked, train.CaseVariants = f.train.NextPass()
 	}
 	if f.testScan == nil {
@@ -159,6 +178,7 @@ func (f *featureFit) withTypes(j *job.Job, read map[string]string) (*featureFit,
 // advance distributes the units of the pass, and finishes it when all are read.
 func (x *fitter) advance() {
 	nodes := x.placement.readers()
+	// In a round of tuning, each unit is a trial of some settings on the sample, and only fast trainers take part.
 	if x.fitting.sample.round != nil {
 		nodes = x.tuners()
 	}
@@ -264,7 +284,8 @@ func (f *featureFit) manifests() (train, test *plan.Manifest, err error) {
 // quarantineRows bounds the rows of one event: it has to fit into a message.
 const quarantineRows = 4096
 
-// quarantine logs the quarantined rows of a dataset, unless an earlier run of the job has.
+// quarantine logs the quarantined rows of a dataset, unless an earlier run of the job has. These are the bad rows,
+// which training skips.
 func (x *fitter) quarantine(f *datastats.Collector) {
 	all := f.Bad()
 	for at := 0; at < len(all) && !x.quarantineLogged; at += quarantineRows {

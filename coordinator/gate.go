@@ -3,6 +3,14 @@ package coordinator
 // This file is the gate of a batch job with run.publish: it has the model compared with the current version of the
 // output, and decides whether it may be published (docs/adr/0064-versions.md). The trainingWorkflow checks the
 // requirements once it has a plan, and asks for the comparison at the beginning of the phase Saving.
+//
+// The output of such a job keeps numbered versions of the model, and job.Current is the one in use, or nil. These are
+// not the versions of ranges. A requirement of run.publish.require bounds a metric of the new model, possibly relative
+// to the current version. It may also bound the drift of a column, as psi (population stability index), which is
+// measured against the baseline: histograms of the training rows that the manifest stores.
+//
+// With data.refit, a first fit holds rows out and a second one trains on all rows. firstFit is nil except in the
+// second, where it has the results of the first.
 
 import (
 	"errors"
@@ -95,6 +103,7 @@ func (m *Machine) repeatSaveOrder() {
 // compared takes the response to askToCompare, and goes on with the job.
 func (t *trainingWorkflow) compared(c *artifact.Comparison) {
 	t.model.comparing = false
+	// Incomparable is empty if the current version could be measured on these rows.
 	if c.Set == plan.SetHoldout && c.Incomparable == "" {
 		t.decideOverlapByTime(c)
 	}
@@ -103,7 +112,9 @@ func (t *trainingWorkflow) compared(c *artifact.Comparison) {
 }
 
 // decideOverlapByTime settles whether the current version was trained on a holdout, if both jobs are split by the same
-// time. That is better evidence than the trainer's, which can take rows that recur every week for the same ones.
+// time. That is better evidence than the trainer's, which can take rows that recur every week for the same ones. Folds
+// describes this job's data.split, and TrainedUntil is the latest time in the current version's training rows. If the
+// holdout is not later, the comparison favors that version, and gets a warning.
 func (t *trainingWorkflow) decideOverlapByTime(c *artifact.Comparison) {
 	current := t.job.Current()
 	folds := t.data.train.Folds
@@ -123,7 +134,7 @@ func (t *trainingWorkflow) decideOverlapByTime(c *artifact.Comparison) {
 }
 
 // comparesAlike reports whether the comparison of a stored first fit still holds for this job. It does not if another
-// version has become the current one since.
+// version has become the current one since. A resumed job asks this before it skips its first fit.
 func (t *trainingWorkflow) comparesAlike(first *FirstFit) bool {
 	if !t.job.Publishes() {
 		return true
@@ -153,6 +164,7 @@ func (t *trainingWorkflow) announceVerdict() {
 	if p == nil {
 		return
 	}
+	// Skipped has the requirements that need a current version.
 	if len(p.Skipped) > 0 {
 		t.emit(Event{
 			Kind: "publish",

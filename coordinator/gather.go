@@ -3,6 +3,10 @@ package coordinator
 // This file lets a small job train on a single node, where sending its parameters would cost more time than further
 // nodes save (docs/adr/0062-work-for-bytes.md). Such a job is called gathered. The trainingWorkflow asks for the
 // decision whenever it has a new plan.
+//
+// Placement.bounds caps the job's servers and trainers, where 0 means all. Gathering sets both caps to 1, and marks
+// them as Gathered to tell them from a user's. Placement.reserved has the nodes that the job has chosen within its
+// caps, and reserve chooses them. A draining node is one that is about to leave.
 
 import (
 	"cmp"
@@ -14,6 +18,7 @@ import (
 // gather limits the job to one node if its current plan would be slower on several, and lifts that limit otherwise.
 // Limits that the user has set stay. It must be called while the job has no ranges.
 func (p *Placement) gather() {
+	// The driver may forbid gathering, and replicas need a second server.
 	if !p.limits.Gather || p.job.Run.Replicas > 1 || p.bounds.ungathered() != (NodeLimits{}) {
 		return
 	}
@@ -38,6 +43,7 @@ func (p *Placement) gather() {
 		p.reserved = reservation{}
 		p.reserve()
 	}
+	// The trials of a hyperparameter search each have a plan, but only the choice for the final run is logged.
 	if p.bounds.Gathered && !p.gatherReported && !p.inTrial() {
 		p.gatherReported = true
 		p.logf("balance", "", "the job trains on 1 of %d nodes, since more would take longer to send its parameters "+

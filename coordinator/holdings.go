@@ -2,6 +2,13 @@ package coordinator
 
 // This file answers questions about the work that a job has on each node. The driver asks them to show assignments, to
 // balance several jobs, and to know when a draining node may exit. Nothing here changes the placement.
+//
+// A draining node is one that is about to leave, and hands its work over first. A node can have these kinds of work:
+//   - Workers. One is hosted while a trainer runs it, and fencing while the servers raise its term for a move.
+//   - Ranges, and replicas of other servers' ranges. A replica is ready once it could replace its range, and promoting
+//     from the order to do so until its server has confirmed that.
+//   - Work units, which are the pieces of work on the data outside of rounds, such as evaluating some shards.
+//   - The listing of the data, or the assembly of its manifests, on the one trainer that scan.active returns.
 
 import (
 	"fmt"
@@ -68,6 +75,7 @@ func (p *Placement) Busy(node param.NodeID) bool {
 	if v := p.ranges.moving; v != nil && (v.from == node || v.to == node) || p.scan.active() == node {
 		return true
 	}
+	// A checkpoint was requested because nodes leave, and all of them stay until it has ended.
 	if p.checkpoints.pending() {
 		return true
 	}
@@ -75,6 +83,7 @@ func (p *Placement) Busy(node param.NodeID) bool {
 	starting := p.members.any(func(x *member) bool {
 		return !x.draining && (x.trainer == asked || x.storage == storageProbing)
 	})
+	// serverPool and trainers return the nodes that may get ranges and workers.
 	if p.data.plan == nil || !starting && (len(p.serverPool()) == 0 || len(p.trainers()) == 0) {
 		return false // no other node could take its work
 	}
@@ -146,6 +155,7 @@ func (p *Placement) stepOf(x *member, saver param.NodeID) string {
 		return "reading the data"
 	case p.phase == Saving && saver == x.Node:
 		return "writing the model"
+	// The node has been asked to open the data, and the job waits for that.
 	case x.trainer == asked && (p.phase == Preparing || len(p.trainers()) == 0):
 		return "opening the data"
 	}

@@ -2,6 +2,10 @@ package coordinator
 
 // This file has the inputs by which the driver tells a Machine of its members: Join, Leave and Drain. The loss of a
 // node starts here, and recovery.go repairs what it has broken.
+//
+// A member is a live node that the job may use. The driver calls Leave when a node's session, its connection to the
+// coordinator, breaks or its lease expires. It calls Drain when a node announces that it will leave. Each input ends
+// with advance, which runs the steps of the current phase, and so places work on the nodes that are there now.
 
 import (
 	"slices"
@@ -19,10 +23,13 @@ func (m *Machine) Join(now time.Time, nodes ...Member) {
 		return
 	}
 	for _, x := range nodes {
-		if x.OtherRules || m.job.Run.Rules > job.RunRules { // a leader of a later release may have accepted the job
+		// The training rules are the version of a release's arithmetic, and all nodes of a job must have the same. A
+		// node with other rules loses its roles. So do all nodes if a leader of a later release has accepted the job.
+		if x.OtherRules || m.job.Run.Rules > job.RunRules {
 			x.OtherRules = true
 			x.Trainer, x.Server = false, false
 		}
+		// A node at a broken link counts as lost, and is remembered apart from the members until readmit.
 		if x.Unreachable != "" {
 			m.leaveOut(x)
 			continue
@@ -32,6 +39,7 @@ func (m *Machine) Join(now time.Time, nodes ...Member) {
 		}
 		m.readmit(x.Node)
 		m.members.add(x)
+		// The counters of its last heartbeat are the start for measuring how busy it is.
 		m.Measure(x)
 		if m.phase == Training || m.phase == Evaluating {
 			m.logf("join", x.Node, "node %s joined", x.Node)
@@ -49,16 +57,20 @@ func (m *Machine) Leave(now time.Time, node param.NodeID, reason string) {
 		return
 	}
 	m.removeMember(x, reason)
-	// The steps are skipped if a node without any part in the job leaves during training, since they visit all nodes.
+	// The steps visit all nodes, so they are skipped if a node without any part in the job leaves during training.
+	// Such a node was never asked to open the data or to probe the storage, and its loss has caused no output.
 	if m.phase != Training || x.trainer != unasked || x.storage != storageUnknown || len(m.orders)+len(m.events) > 0 {
 		m.advance()
 	}
 }
 
-// removeMember ends the membership of a node, and counts it as lost.
+// removeMember ends the membership of a node, and counts it as lost. During a takeover by a new coordinator, it only
+// withdraws what the node has reported. Otherwise the work that the node was doing counts as interrupted. If that has
+// happened too often, countInterruption fails the job, and nothing is repaired.
 func (m *Machine) removeMember(x *member, reason string) {
 	node := x.Node
 	m.members.remove(node)
+	// If the node was to write the file by which servers test the checkpoint location, another one must.
 	if b := m.checkpoints; b.probeWriter == node && !b.probeWritten {
 		b.probeWriter = ""
 	}
@@ -77,11 +89,14 @@ func (m *Machine) handleNodeLoss(node param.NodeID, reason string) {
 		m.logf("failure", node, "node %s was lost (%s) while reading the data", node, reason)
 		m.recovery.restarts++
 	}
-	if b := m.checkpoints; b.onNodes() && b.newest() != nil { // the node may have held files, which a commit replaces
+	// Without shared storage the node may have held files of the last checkpoint, so a new one is requested.
+	if b := m.checkpoints; b.onNodes() && b.newest() != nil {
 		b.requestedAt = m.now
 	}
 	m.flow.lose(node)
 	m.ranges.loseReplicas(node)
+	// replaced says that replicas have taken over the node's ranges, and worked that it had workers or work units.
+	// Ranges that are still on the node after that are lost, unless they had not been created yet.
 	replaced := m.recovery.failOver(node, reason)
 	worked := m.recovery.reassign(node, reason)
 	if m.ranges.createSent && slices.Contains(m.ranges.servers, node) {

@@ -2,6 +2,11 @@ package coordinator
 
 // This file records how each node has used its time over the course of a job, for the chart with one lane for each node
 // on the job's web page. The usageMeter (utilization.go) feeds it, and Machine.Timeline returns it.
+//
+// Heartbeats measure processes, each of which runs one node or several. A usage (timeshares.go) has a process's
+// seconds as a member of the job, its processor time and its bytes on the network, all of which can be added and
+// scaled. splitTime estimates from the usage of all processes how many of these seconds (present) each has spent
+// computing and transferring.
 
 import (
 	"cmp"
@@ -49,7 +54,7 @@ type usageSeries struct {
 	intervals []usage
 }
 
-// step returns the current length of an interval.
+// step returns the current length of an interval. It begins as firstSlice, half a second.
 func (c *usageSeries) step() time.Duration { return firstSlice << c.merges }
 
 // cover merges intervals until maxIntervals of them reach to a time of the job.
@@ -89,6 +94,7 @@ func (c *usageSeries) at(interval int) usage {
 func (m *usageMeter) lanes() (l Lanes) {
 	all, now := m.measuredProcesses()
 	for i := range all {
+		// Covering the same time gives the intervals of all processes the same length.
 		all[i].series.cover(elapsed(m.begun(), now))
 		l.Step = all[i].series.step()
 		l.Nodes = append(l.Nodes, Lane{Node: all[i].Node})

@@ -3,6 +3,10 @@ package coordinator
 // This file keeps the training of a job whose evaluation or saving fails, so that resuming it repeats no round.
 // Components report such errors with failAfterCheckpoint, and the Machine then runs only finishFailure until the job
 // has ended.
+//
+// ranges.newest is the highest version that a range has reported, whereas checkpointer.newest is the last complete
+// checkpoint, and running the one in progress. No checkpoint begins while a range is moving. A job has none at all if
+// offReason is set, or in a trial, which is one of the training runs of a hyperparameter search.
 
 import (
 	"cmp"
@@ -57,9 +61,11 @@ func (b *checkpointer) finishFailure(p progress) {
 	// pause is the time between two tries.
 	const pause = time.Second
 	f := b.failure
+	// The ranges rest where the workers have ended: at a pause for validation if there is one, and else at the target.
 	last := max(cmp.Or(p.pause, p.target), param.Round(b.ranges.newest()))
 	b.dropUnreachable(last)
 	switch {
+	// The checkpoint is complete, is no longer possible, or has exceeded the timeout for writing one.
 	case b.covers(last) || !b.atRest() || b.now.Sub(f.since) > writeFactor*b.limits.Checkpoint:
 		b.fail(f.cause)
 	case b.running != nil || b.ranges.moving != nil: // wait for it to end
@@ -85,7 +91,9 @@ func (t *trainingWorkflow) awaitsLastCheckpoint() bool {
 	b := t.checkpoints
 	last := t.stopping.target()
 	trained := t.secondsIn(Training)
+	// Only an earlier checkpoint that succeeded tells how long this one will take.
 	cheap := b.newest() != nil && b.lastError == "" && trained >= max(leastSeconds, b.lastDuration.Seconds()/mostShare)
+	// validates says that the evaluation is only that of an epoch, after which training goes on.
 	if !cheap || !b.atRest() || t.validates() || t.hasTimeLimit() || b.covers(last) {
 		return false
 	}

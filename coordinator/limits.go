@@ -1,5 +1,8 @@
 package coordinator
 
+// This file has the timeouts of a Machine, and two switches that depend on how it is run. They are no settings of the
+// job, and unrelated to NodeLimits, which cap its nodes.
+
 import "time"
 
 // Limits bound the waits of a job. The driver passes them to New. docs/reference/waits.md lists them with all others.
@@ -13,7 +16,8 @@ type Limits struct {
 	// Stall is how long a worker may make no progress although its node lives. It doubles with each stall of that
 	// worker.
 	Stall time.Duration
-	// Tries is the number of transient failures of a unit, or of a worker in one round, at which the job fails.
+	// Tries is the number of transient failures at which the job fails: of one work unit, such as the evaluation of
+	// some shards, or of a worker in one round. It also bounds other retries, such as those of reading a checkpoint.
 	Tries int
 	// Checkpoint is how long a job that is to stop waits for its last checkpoint.
 	Checkpoint time.Duration

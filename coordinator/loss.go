@@ -3,6 +3,11 @@ package coordinator
 // This file derives losses and the progress towards convergence from what the ranges report. A range has cumulative
 // totals at the end of each epoch (RangeStatus.Tallies), so an epoch's own figures are differences. All ranges count
 // the same rows, and callers use the first. The results serve the status, the epoch events and the report.
+//
+// Workers push the number of their rows and the sum of their losses with each contribution. RangeStatus.Rows and Loss
+// add these up over all epochs, including the one in progress, and each entry of Tallies has the same two sums. The
+// loss is called progressive because each batch is measured before it is learned from. For a full-batch method an
+// epoch is one pass over the rows, which tries a point, and its entry may also have a Step.
 
 import (
 	"math"
@@ -97,6 +102,7 @@ func (r RangeStatus) outcome() param.Outcome {
 // above 1 means that the method has not converged.
 func (r *rangeSet) excess(epoch int) float64 {
 	first := r.status[0]
+	// The workers of such a method report their convergence measure in place of a loss.
 	if r.job.Method().LossIsResidual && r.job.Model.Tolerance > 0 {
 		_, residual := first.epoch(epoch)
 		return residual / r.job.Model.Tolerance
@@ -110,6 +116,7 @@ func (r *rangeSet) excess(epoch int) float64 {
 // convergence estimates the progress towards convergence, from 0 to 1: how far the convergence measure has fallen from
 // its peak towards the tolerance, on a logarithmic scale. ok is false if the method has no such measure.
 func (r *rangeSet) convergence() (share float64, ok bool) {
+	// largest is the peak of the excess, and least its minimum since then. The tolerance is reached at an excess of 1.
 	largest, least := 0.0, 0.0
 	for epoch := range r.status[0].Tallies {
 		if x := r.excess(epoch); x > largest {

@@ -2,6 +2,15 @@ package coordinator
 
 // This file has the Machine and its main loop. Each input sets the time, changes some state, and ends with advance,
 // which runs the steps of the current phase until none enters another phase.
+//
+// A step of a phase is a function that does one thing if its conditions hold, such as placing the workers. It is not
+// to be confused with Step, the input for a node's response. The Machine embeds jobParts, the components that own the
+// job's state: ranges, workers, checkpoints, placement, recovery and others. They queue their output in orders and
+// events, and set entered when they change the phase.
+//
+// Rounds run without the coordinator, so a training job is mostly idle: its steps produce no output. Heartbeats then
+// run no steps, and a Tick runs only the workflow's whileIdle, which takes the checkpoints. All steps still run once a
+// second, and for other inputs that may change something.
 
 import (
 	"time"
@@ -86,6 +95,7 @@ func (m *Machine) Step(now time.Time, node param.NodeID, a Response) {
 	a.apply(m, from)
 	// Heartbeats are the most frequent input. For an idle job they run no steps, and leave that to Tick.
 	if _, heartbeat := a.(NodeProgress); heartbeat && m.isIdle() {
+		// A new version begins a new wait, whose duration the status shows.
 		m.wait.begin(m.ranges.version(), now)
 		return
 	}
@@ -111,6 +121,7 @@ func (m *Machine) Tick(now time.Time) {
 			m.checkpoints.checkWrite,
 			m.checkpoints.checkStop,
 			m.flow.tick,
+			// The job waits for the coordinator while a background task computes.
 			func() { m.activity.measure(m.wait.owner == "coordinator") },
 		} {
 			if !m.over() {
@@ -164,6 +175,7 @@ func (m *Machine) runSteps() bool {
 	case m.over() || m.phase == Queued:
 	case m.takeover != nil:
 		steps = []func(){m.reconcile}
+	// The job is about to fail, and only writes a last checkpoint first.
 	case m.checkpoints.failure != nil:
 		steps = []func(){func() { m.checkpoints.finishFailure(m.flow.progress()) }}
 	case m.idle && m.idler != nil:

@@ -1,6 +1,10 @@
 package coordinator
 
 // This file has the list of a job's live nodes, with what the job knows of each. join.go adds and removes them.
+//
+// The embedded Member (order.go) is what the driver says of a node: its name, its address (Bind), its roles and its
+// cores. A role alone gives a node no work. A trainer must first open the job's data, on a PrepareOrder, and in a job
+// with checkpoints a server must first pass a probe of their location.
 
 import (
 	"cmp"
@@ -19,13 +23,15 @@ type member struct {
 	storage storageAccess
 	// trainer says whether it has opened the job's data.
 	trainer trainerState
-	// outdated says that it has the job of an earlier trial, and must be prepared again.
+	// outdated says that it has opened the job with the settings of an earlier trial of a hyperparameter search, and
+	// must be prepared again.
 	outdated bool
-	// step is the ticket of the last stream step that it was sent.
+	// step is the serial number (ticket) of the last step of a stream job that it was told of.
 	step uint64
-	// hadState says that it had state of the job at the takeover.
+	// hadState says that it still had state of the job when a new coordinator took the job over.
 	hadState bool
-	// speed is the measured relative speed of its cores, by which it gets its share (see capacity). 0 stands for 1.
+	// speed is the measured speed of its cores relative to the fastest node's. With their number, it determines how
+	// many workers the node gets. 0 stands for 1.
 	speed float64
 	// latestSpeed is the last measurement in training, even if that was not worth changing the shares. It is 0 before
 	// the first.

@@ -2,6 +2,14 @@ package coordinator
 
 // This file resumes a job from the checkpoints of an earlier release. trainingWorkflow.chooseCheckpoints calls it when
 // no checkpoint has the hash of today's plan. node/agent/migrate.go is the servers' half.
+//
+// A checkpoint belongs to the plan whose hash it stores, and that hash covers the data and the settings. The training
+// rules (Run.Rules) number the versions of Parley's arithmetic, and job.RunRules is that of this release. The
+// submitted job is the user's, and a completed job also has all settings that were chosen automatically. A checkpoint
+// stores its completed job in Spec. HasRawUnits marks the first rules, those of releases up to 0.2.0.
+//
+// There are two ways to go on. keepState restores the ranges in full. If the checkpoint's solver is retired, so that
+// this release no longer has it, keepWeights starts the job anew, if possible from a plan.Seed with its weights.
 
 import (
 	"fmt"
@@ -43,13 +51,16 @@ func (t *trainingWorkflow) migrate(found []FoundCheckpoint) bool {
 	return false
 }
 
-// planOf returns the plan that a checkpoint was written under, or nil unless it is of this job, data and features.
+// planOf returns the plan that a checkpoint was written under, or nil unless it is of this job, data and features. A
+// checkpoint of another job ID is accepted only if the submitted job could have been completed to its job
+// (MayComplete).
 func (t *trainingWorkflow) planOf(f FoundCheckpoint) *plan.Plan {
 	completed, err := job.Decode(f.Spec)
 	own := strings.HasSuffix(f.Dir, "-"+string(t.id)) // else the job file may have changed since
 	if err != nil || completed.Run.Rules > job.RunRules || !own && !t.submitted.MayComplete(completed) {
 		return nil
 	}
+	// This plan has the checkpoint's settings, but the data and the placement of the current job.
 	p := t.data.plan.For(t.job.Continuing(completed))
 	if p.Hash() == f.PlanHash {
 		return p
@@ -66,11 +77,14 @@ func (t *trainingWorkflow) planOf(f FoundCheckpoint) *plan.Plan {
 // checkpoints among found. last is the newest of them.
 func (t *trainingWorkflow) keepState(earlier *plan.Plan, last FoundCheckpoint, found []FoundCheckpoint) {
 	t.logf("resume", "", "the checkpoint is from an earlier release: the job keeps the settings that were chosen then")
+	// Renewed puts a job under this release's rules, so the hashes differ only if the settings do. In that case the
+	// explanations of today's automatic choices are dropped.
 	if t.data.plan.Hash() != earlier.For(earlier.Job.Renewed()).Hash() {
 		t.planner.chosen = nil // they would explain settings that the job does not have
 	}
 	t.job = earlier.Job
 	t.data.plan = earlier
+	// Machine.Restart must derive the settings from the submitted job again.
 	t.restartJob = t.submitted
 	t.ranges.resize(len(earlier.Ranges))
 	t.workers.resize(t.job.Run.Workers)
@@ -88,10 +102,12 @@ func (t *trainingWorkflow) keepState(earlier *plan.Plan, last FoundCheckpoint, f
 		b.complete = append(b.complete, f.Checkpoint)
 	}
 	scores := slices.Clone(last.Scores)
-	// Releases that fitted features to held-out rows stored unweighted scores, which are not comparable.
+	// Early stopping now uses the loss with class weights. Releases that fitted features to held-out rows stored
+	// unweighted scores, which are not comparable.
 	if earlier.WeighsStop() && t.job.Run.FitsHeldOutRows() {
 		buffer.Fill(scores, Score(math.NaN())) // any later score beats NaN
 	}
+	// The scores are those of the trials of a hyperparameter search, or of the epochs under run.stop.
 	t.trials.scores = scores
 	if len(scores) == 0 {
 		t.trials = trialSearch{}
@@ -101,7 +117,10 @@ func (t *trainingWorkflow) keepState(earlier *plan.Plan, last FoundCheckpoint, f
 }
 
 // keepWeights warm-starts the current solver from the weights in a checkpoint of a retired solver. The problem is
-// convex, so dropping the rest of the old solver's state costs some passes but leads to the same optimum.
+// convex, so dropping the rest of the old solver's state costs some passes but leads to the same optimum. HasTerms
+// marks an additive model, whose terms (Model.Basis) a search on a sample has chosen. In the seed, Leaf is the number
+// of parameters at whose multiples the checkpoint's ranges begin, and From and To are the scaling of the features then
+// and now.
 func (t *trainingWorkflow) keepWeights(earlier *plan.Plan, f FoundCheckpoint) {
 	from := fmt.Sprintf("the weights of round %d", f.Version)
 	switch p := t.data.plan; {
@@ -114,7 +133,8 @@ func (t *trainingWorkflow) keepWeights(earlier *plan.Plan, f FoundCheckpoint) {
 	// The search was repeated, and has chosen other terms. Its own fit is only a few passes from the optimum.
 	case earlier.Job.Method().HasTerms, p.Job.Method().HasTerms:
 		from = "its fit to the sample"
-	// If L2 is still to be chosen, weights trained on all rows would leak into the validation folds.
+	// A model that is too large for dense storage gets no seed. And if L2 is still to be chosen, weights trained on
+	// all rows would leak into the validation folds.
 	case p.Wide(), t.submitted.Auto != nil && t.submitted.Auto.L2:
 		from = "scratch"
 	default:

@@ -4,6 +4,11 @@ package coordinator
 // server gets a MoveRangeOrder, and hands the range over itself. If the range is replicated, the new server then makes
 // a new replica. Finally the trainers are told the new address. The Machine calls moveRanges as one of its steps, and
 // checkMove with each Tick.
+//
+// The pool is the list of servers that may hold ranges, which leaves out draining ones: those that are about to leave.
+// rangeSet.servers has the server of each range, and rangeSet.replicas its replica, which is ready once it could
+// replace the range. A failover that is still in progress is called promoting. A placer (place.go) divides the ranges
+// by each server's capacity, which is its cores and their relative speed.
 
 import (
 	"fmt"
@@ -19,6 +24,7 @@ import (
 // mid-round with its partial sums, without a rollback. Moves never overlap with fences, which must reach every range.
 // held says that the workflow forbids moves at the moment.
 func (p *Placement) moveRanges(held bool) {
+	// A checkpoint is committing when all its parts are written, and only its manifest is still to be.
 	committing := p.checkpoints.running != nil && p.checkpoints.running.committing
 	busy := p.ranges.moving != nil || p.ranges.anyPromoting() || p.workers.any(fencing) || committing
 	if busy || held || !p.ranges.ready() || p.now.Before(p.ranges.pausedUntil) {
@@ -37,10 +43,12 @@ func (p *Placement) moveRanges(held bool) {
 func (y MoveRangeResponse) apply(m *Machine, from *member) {
 	v := m.ranges.moving
 	switch {
-	case v == nil || v.arrived || v.from != from.Node || v.id != y.Range: // this coordinator has not asked for it
+	// This coordinator has not asked for the move. If the range has left all the same, nobody knows where it is.
+	case v == nil || v.arrived || v.from != from.Node || v.id != y.Range:
 		if y.Err == nil && int(y.Range) < len(m.ranges.servers) && m.ranges.servers[y.Range] == from.Node {
 			m.recovery.loseServer(from.Node, "it handed over a range at the request of an earlier coordinator")
 		}
+	// The old server does not have the range.
 	case param.KindOf(y.Err) == param.NotOwner:
 		m.recovery.loseServer(v.from, y.Err.Error())
 	case y.Err != nil:
@@ -56,7 +64,8 @@ func (y MoveRangeResponse) apply(m *Machine, from *member) {
 }
 
 // checkMove treats a server as lost if its handover times out, since the range's location is then unknown. If only the
-// new replica is late, the move ends without one.
+// new replica is late, the move ends without one. The timeout expires only if no node has reported a computation or a
+// transfer for as long (idleFor).
 func (c *recovery) checkMove() {
 	v := c.ranges.moving
 	if v == nil || c.now.Sub(v.began) <= c.limits.Move || !c.idleFor(c.limits.Move) {
@@ -106,6 +115,7 @@ func (r *rangeSet) balance(over []param.NodeID) bool {
 const maxUnevenKeys = 1 << 23
 
 // placeOn returns the server of each range, among the given ones. Ranges stay where they are as far as balance allows.
+// For a large model, all servers count as equal unless the memory of each is known.
 func (r *rangeSet) placeOn(servers []param.NodeID) []param.NodeID {
 	by := placer{job: r.id, others: r.otherRanges}
 	if p := r.data.plan; p != nil && p.Keys*param.Key(r.job.Run.Replicas) <= maxUnevenKeys {

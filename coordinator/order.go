@@ -2,6 +2,16 @@ package coordinator
 
 // This file has the output of a Machine: the Orders that the driver sends to nodes, and the Events that it logs. It
 // also has Member, by which the driver describes a node. The answers to the orders are in response.go.
+//
+// Some terms recur in the orders:
+//   - A manifest describes a dataset: its files, rows and columns. That of a checkpoint lists its parts, one for each
+//     range.
+//   - A unit (plan.Unit) is a piece of work on the data outside of rounds, such as scanning a split or evaluating some
+//     shards. Its plan.Set says which rows it has, or what is done with them.
+//   - The probe file is written to the checkpoint location by one server, so that the others can check that they see
+//     it.
+//   - With data.refit, a first fit holds rows out to measure the model, and a second fit then trains on all rows.
+//   - A task is the work of a job that applies a model instead of training one.
 
 import (
 	"parley/internal/artifact"
@@ -26,7 +36,7 @@ type Member struct {
 	Home bool
 	// OtherRules says that the node runs a release with another job.RunRules than the coordinator's. It gets no work.
 	OtherRules bool
-	// Counters are those of its last heartbeat.
+	// Counters has the processor time and the network bytes of its process, as of its last heartbeat.
 	Counters Counters
 	// MemoryLimit is the number of bytes that it could use at its last heartbeat, or 0 if that is unknown.
 	MemoryLimit int64
@@ -74,7 +84,8 @@ type Order struct {
 	Fit []plan.Unit
 	// Task accompanies Fit if the units belong to a scoring task.
 	Task *TaskInput
-	// Inputs accompanies Fit if the units are of plan.SetCategories or a plan.TuningRound, and has one input for each.
+	// Inputs accompanies Fit if the units merge counts of categories (plan.SetCategories) or try settings on a sample
+	// (plan.TuningRound), and has one input for each.
 	Inputs [][]byte
 	// Evaluate has a trainer measure the model on these rows. Each unit gets an EvaluateResponse.
 	Evaluate []plan.Unit
@@ -158,7 +169,7 @@ type ProbeStorageOrder struct {
 	Write bool
 	// Find has it list the checkpoints at the location.
 	Find bool
-	// Restart is StreamState.Restart.
+	// Restart says that a stream job starts from scratch, and ignores the checkpoints of earlier jobs.
 	Restart bool
 }
 

@@ -2,6 +2,17 @@ package coordinator
 
 // This file estimates how far a job is and how long it will still take. It has the type pace, which measures the speed
 // of any work, and the part of a Status that a trainingWorkflow fills in.
+//
+// Training is measured in rounds, of which an epoch has plan.PerEpoch and the whole run at most plan.Rounds. It may
+// end sooner, or take longer, in these ways:
+//   - A full-batch Optimizer, or a method with a tolerance, converges. ranges.convergence estimates how close it is,
+//     from 0 to 1. A method may also report its own estimate with each epoch, as Step.Done.
+//   - run.stop ends the job when patience epochs have followed the best one (stopping.best). It has then decided, and
+//     trains up to that epoch again.
+//   - The time limit cuts training (stopping.isCut). In both cases stopping.target is the last round.
+//   - A hyperparameter search first makes trial runs, whose number is unknown. Tuning is such a search on a sample.
+//   - With data.refit a second fit on all rows follows, for the ChosenEpochs of the first if that has chosen any.
+//     budget.leftOfJob adds its time to that of the current fit, and caps the sum at the time limit.
 
 import (
 	"fmt"
@@ -136,7 +147,8 @@ func (t *trainingWorkflow) trainingProgress() (done, whole float64, limit bool) 
 	if p == nil || t.inTrial() {
 		return 0, 0, false
 	}
-	// The method's own estimate is used, unless the job is closer to the end of run.epochs than that.
+	// The method's own estimate is used, unless the job is closer to the end of run.epochs than that. Tallies has an
+	// entry for each epoch that has ended.
 	if s := t.ranges.status[0].lastStep(); s != nil && s.Done > 0 &&
 		s.Done*float64(t.job.Run.Epochs) >= float64(len(t.ranges.status[0].Tallies)) {
 		return s.Done, 1, false
@@ -155,7 +167,8 @@ func (t *trainingWorkflow) trainingProgress() (done, whole float64, limit bool) 
 	return float64(at), float64(end), t.converges() && mayEndEarly
 }
 
-// converges reports whether the job may end before its last epoch.
+// converges reports whether the job may end before its last epoch. ChoosesEpochs says that the model kind chooses
+// their number by its own validation.
 func (d *jobContext) converges() bool {
 	j := d.job
 	return j.ChosenEpochs() == 0 &&
@@ -168,6 +181,7 @@ func (t *trainingWorkflow) describe(o *Status, now time.Time) {
 	o.Stage = t.stage()
 	done, whole, limit := t.trainingProgress()
 	switch {
+	// This is the final evaluation, and not the validation of an epoch or a trial, so training is complete.
 	case t.phase == Evaluating && !t.validates() && !t.inTrial():
 		o.Progress = new(1.0)
 	case whole > 0 && !limit:

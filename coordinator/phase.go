@@ -2,6 +2,10 @@ package coordinator
 
 // This file has the phases of a job, and the ways in which it begins and ends. Every component changes the phase
 // through jobContext.enter, and ends the job through fail, stop or end.
+//
+// The time in each phase is kept for the report and for estimates. phaseSeconds is an array with the seconds of each
+// of workPhases, which are all phases but Queued, Waiting and the ends. A job with data.refit goes through the phases
+// twice: a first fit holds rows out, and a second one trains on all rows. firstFit is nil except in the second.
 
 import (
 	"cmp"
@@ -106,7 +110,8 @@ func (d *jobContext) stop(reason string) {
 }
 
 // end enters a final phase and tells all members. Unless marker is empty, that node is also told to mark the job's
-// checkpoints as those of a finished job.
+// checkpoints as those of a finished job. The mark is the hash of the plan. Nodes at broken links are no members, but
+// are told too.
 func (d *jobContext) end(p Phase, reason string, marker param.NodeID) {
 	d.enter(p)
 	for _, x := range d.members {

@@ -2,6 +2,11 @@ package coordinator
 
 // This file decides which node gets which worker, range or work unit. It is a pure function of its inputs, which the
 // workerSet, the rangeSet and the workUnitSet call. capacity.go computes how many units each node should get.
+//
+// Here a unit is any of these three, and a node's quota is the number of units that it is to have. A capacity is a
+// node's cores and their relative speed, from which sharesOf computes the quotas. A team is a run of consecutive
+// workers whose contributions a trainer adds up and pushes as one. Teams are the subtrees of a binary tree over all
+// workers, so a node pushes least if its workers are consecutive, and begin at a multiple of a large power of two.
 
 import (
 	"cmp"
@@ -27,7 +32,8 @@ type placer struct {
 	capacity func(param.NodeID) capacity
 	// teams keeps consecutive workers on the same node, because a trainer sends one sum for each param.WorkerTeam.
 	teams bool
-	// teamCost is as for sharesOf.
+	// teamCost is the time of pushing the sum of one team, as a multiple of the time of computing one worker. It is 0
+	// if teams make no difference.
 	teamCost float64
 }
 
@@ -58,9 +64,9 @@ func (p placer) place(nodes, previous []param.NodeID) []param.NodeID {
 		if placed[i] != "" {
 			continue
 		}
-		// Fill the emptiest first, so that consecutive units spread, unless they are to stay together. Among equals,
-		// the node with the larger quota waits. The last unit then goes to it, which matters if that is the tiny range
-		// of a tail.
+		// Fill the node with the most room first, so that consecutive units spread, unless they are to stay together.
+		// Among equals, the node with the larger quota waits, and so gets the last unit. That matters if the last unit
+		// is the tiny range of the parameters that follow all columns, such as the bias.
 		q := slices.MinFunc(quotas, func(a, b *nodeQuota) int {
 			return cmp.Or(cmp.Compare(a.used-a.size, b.used-b.size), cmp.Compare(a.used, b.used))
 		})

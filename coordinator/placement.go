@@ -3,6 +3,15 @@ package coordinator
 // This file chooses the nodes that a job uses in each role, within its NodeLimits, and fails a job that lacks a role
 // for too long. Other methods of Placement are in reservation.go (which nodes it prefers), gather.go (one node for a
 // small job), holdings.go (queries), move.go and replicas.go.
+//
+// Placement.bounds caps the number of servers and of trainers, where 0 means all nodes. Under a cap, the job reserves
+// the nodes that it prefers, and serverRank and trainerRank order the candidates, with the best one lowest.
+// limitWhileWaiting lowers a cap by the reserved nodes that are not ready yet, so that no other takes their place.
+//
+// A node must get ready for its role. A trainer is unasked, then asked to open the data, and then prepared, or
+// excluded if it cannot read the data. A server is probed for access to the checkpoint location, and passes with
+// storageVisible. That is not needed if offReason says why the job has no checkpoints. A draining node is about to
+// leave. An endless job is a stream that runs until it is stopped.
 
 import (
 	"cmp"
@@ -20,7 +29,7 @@ type Placement struct {
 	ranges *rangeSet
 	// workers are placed on trainers.
 	workers *workerSet
-	// units count towards the load of the trainers.
+	// units are the pieces of work on the data outside of rounds, which count towards the load of the trainers.
 	units *workUnitSet
 	// checkpoints say whether a server needs access to their location, and whether one is pending.
 	checkpoints *checkpointer
@@ -151,6 +160,7 @@ func (p *Placement) checkTrainers() {
 // checkServers fails a job that has had no usable server for too long. An endless job waits for as long as there is no
 // server at all.
 func (p *Placement) checkServers() {
+	// Once the servers have been told to create the ranges, the loss of one is a matter for recovery.
 	needed := p.data.plan != nil && !p.ranges.createSent && len(p.serverPool()) == 0
 	needed = needed && (!p.isEndless() || p.members.any(isServer))
 	waited := heldFor(&p.serverless, needed, p.now)
@@ -198,8 +208,9 @@ func limitNodes(bound int, nodes []param.NodeID, held map[param.NodeID]int,
 }
 
 // selectNodes returns the nodes to probe or prepare next. fresh matches the nodes that have not been asked yet, and
-// engaged those that have. If bound is positive, it returns the reserved ones, and only enough others to have that many
-// engaged, plus one hot spare after the phase Preparing. It prefers the nodes of the lowest rank.
+// engaged those that have. If bound is positive, it returns the reserved ones, and only enough others to have that
+// many engaged, plus one hot spare after the phase Preparing. It prefers the nodes of the lowest rank. The spare gets
+// no work, but is ready to replace a node that fails.
 func (p *Placement) selectNodes(bound int, reserved []param.NodeID, fresh, engaged func(*member) bool,
 	rank func(param.NodeID) int) (list []*member) {
 	missing := bound

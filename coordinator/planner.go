@@ -3,6 +3,12 @@ package coordinator
 // This file turns a job and the manifests of its data into a plan. The training and stream workflows call the planner
 // once the data is read. It has package choice fill in the settings that the job leaves unset, logs these decisions,
 // and sizes the rangeSet and the workerSet.
+//
+// A manifest describes a dataset as the trainers have found it: its rows, columns, labels and fitted features. A plan
+// follows from a job and that manifest, and Plan.For makes the plan of another job over the same data. Jobs are never
+// changed in place, so each choice replaces x.job with a copy. A choice.Decision records a chosen setting with its
+// reason, and a coltype.Decision how a column is used. The hooks are the functions of the model kind that take part in
+// the choices.
 
 import (
 	"cmp"
@@ -81,6 +87,8 @@ type planner struct {
 func (x *planner) shape(train *plan.Manifest, like *plan.Plan) *plan.Plan {
 	x.job, x.chosen = choice.Shape(x.hooks, x.job, train)
 	var counts []choice.Decision
+	// The data may have shown that the sample weights are counts of identical rows. Split, below, only explains how
+	// data.split has divided the rows.
 	x.job, counts = choice.Counts(x.job, train)
 	x.chosen = slices.Concat(counts, choice.Split(train.Folds), x.chosen)
 	if like != nil {
@@ -128,6 +136,7 @@ func (x *planner) planFor(train, test *plan.Manifest, like *plan.Plan, profile E
 	}
 	x.emitDecisions(train.Decisions)
 	for _, set := range []*plan.Manifest{train, test} {
+		// Absurd warns of values that are so large that they are treated as 0.
 		if set != nil && set.Absurd() != "" {
 			x.remark("%s", set.Absurd())
 		}
@@ -174,15 +183,21 @@ func (x *planner) keepRanges(ranges int) {
 func (x *planner) partition(minTerm param.Term) {
 	before := *x.ranges // of a first fit, if there was one
 	*x.ranges = *newRangeSet(x.jobContext, len(x.data.plan.Ranges))
+	// The era, and the floor below which terms are rejected, go on from the first fit of data.refit, so that its late
+	// messages are ignored.
 	x.ranges.era = before.era
 	x.ranges.floor = before.floor
-	// Replicas of an earlier coordinator may remain on the servers, so their views are not used again.
+	// A view is the serial number of a replica. Replicas of earlier coordinators may remain on the servers, so each
+	// coordinator of the job (incarnation) has a block of numbers of its own.
 	x.ranges.view = max(before.view, param.ReplicaView(x.incarnation*viewsPerIncarnation))
 	*x.workers = *newWorkerSet(x.jobContext, x.ranges, x.job.Run.Workers, minTerm)
+	// Placement weighs this cost of a push against an even division of the workers.
 	x.workers.teamCost = choice.TeamCost(x.data.plan)
 }
 
-// recordL2 copies the L2 strength that the method has selected into the job, for the saved model.
+// recordL2 copies the L2 strength that the method has selected into the job, for the saved model. newton selects it by
+// cross-validation on Run.Parts folds, or by a criterion such as AIC, and the ranges report it. With KeepsPenalty, the
+// job's own penalty applies beside the selected one, so model.l2 stays.
 func (x *planner) recordL2() {
 	if solver := x.job.Run.Solver; x.job.Run.Parts == 0 && (solver == nil || !solver.Criterion) {
 		return
@@ -204,6 +219,7 @@ const maxDecisionEvents = 20
 
 // emitDecisions logs how columns are transformed, and which are ignored.
 func (x *planner) emitDecisions(all []json.RawMessage) {
+	// Folded joins the decisions of many similar columns into one.
 	used, ignored := fitting.Folded(datastats.DecisionsOf(all))
 	if x.job.Data.Train.Format == job.Documents && len(x.job.Data.Features) == 0 {
 		ignored = nil // the reader adds the columns path and folder, so nobody misses them

@@ -3,6 +3,14 @@ package coordinator
 // This file brings servers and trainers into a job. Servers probe the checkpoint location and create their ranges, and
 // trainers open the data. The Machine runs these steps in the phases Preparing and Recovering, and also during
 // training, for nodes that join. The file also has the timeout of a job whose first nodes do not come.
+//
+// A trainer goes from unasked to asked with a PrepareOrder, and then becomes prepared or excluded. It is outdated if
+// it has opened the job with the settings of an earlier trial of a hyperparameter search. A server's storage is
+// storageUnknown until it is probed, and a job without checkpoints (offReason is set) probes none. ranges.createSent
+// says that the servers of this era have been told to create their ranges, and ranges.ready that all have done so.
+//
+// reopen lets a stream job that has been running wait out an outage of its storage. Its retries method reports whether
+// an error is to be retried, and backsOff that the next attempt must wait. For other jobs both are false.
 
 import (
 	"fmt"
@@ -24,6 +32,8 @@ func (m *Machine) prepareServers() {
 		return
 	}
 	if nodes := m.placement.serverPool(); len(nodes) > 0 { // else checkServers has the deadline
+		// These servers get the order, even if only to drop old ranges. One that was never probed has none, unless the
+		// job needs no probes, or the server had state of the job when this coordinator took over.
 		mayHaveRanges := func(x *member) bool {
 			return m.checkpoints.offReason != "" || x.storage != storageUnknown || x.hadState
 		}
@@ -96,11 +106,13 @@ func (m *waitTracker) checkStart() {
 	if m.phase != Waiting {
 		return
 	}
+	// There is a hint while members run another release than the job needs.
 	if m.placement.upgradeHint() != "" {
 		m.lastUpgradeWait = m.now
 	}
 	limit := m.limits.Start
 	_, begun := m.times[Scanning]
+	// incarnation counts the job's earlier coordinators. An endless job is a stream that runs until it is stopped.
 	restarted := m.incarnation > 0
 	if m.isEndless() && (begun || restarted) {
 		return
@@ -169,7 +181,9 @@ func (c CreateRangesResponse) apply(m *Machine, from *member) {
 			checkpoint.Version, m.errorAt(from.Node, c.Err))
 		m.checkpoints.complete = m.checkpoints.complete[:len(m.checkpoints.complete)-1]
 		m.checkpoints.retries = 0
-		// After a restart of the cluster, the list of checkpoints may be from a backup, and newer ones may exist.
+		// After a restart of the cluster, the list of checkpoints may be from a backup, and newer ones may exist. So
+		// the job fails rather than train from the start. A stream (required) handles the lack of checkpoints in the
+		// rollback.
 		if m.checkpoints.newest() == nil && m.recovery.checkpointAtRestart > 0 && !m.checkpoints.required {
 			m.fail(fmt.Errorf("the cluster was restarted, and its earlier checkpoints are missing: "+
 				"parley job resume %s looks for others", m.id))

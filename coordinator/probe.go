@@ -3,6 +3,11 @@ package coordinator
 // This file finds out which servers can access the checkpoint location. One server writes a probe file there, and the
 // others look for it, which also shows that they see the same storage. Machine.prepareServers starts the probes. A job
 // with checkpoints places ranges only on servers that have passed.
+//
+// Of the checkpointer's fields, probeWriter is the server that was asked to write the file, and probeWritten says that
+// the file is taken to exist. probeInherited says that an earlier coordinator had it written. resume says that the job
+// is to begin with a checkpoint from the location, and required that it cannot run without checkpoints, like a stream.
+// Setting offReason turns checkpoints off.
 
 // storageAccess says whether a parameter server can access the checkpoint location.
 type storageAccess int
@@ -80,8 +85,10 @@ func (p ProbeStorageResponse) apply(m *Machine, from *member) {
 			b.reprobe()
 		}
 		from.storage = storageVisible
+	// No server has access. A stream job that has been running takes that for an outage, and probes again.
 	case len(m.placement.serverPool()) == 0 && m.reopen.retries(from.Node, p.Err):
 		from.storage = storageUnknown
+	// The file may be gone, so this is not logged. If all servers miss it, renewProbeFile has it written again.
 	case b.probeFileInDoubt():
 		from.storage = storageInvisible
 	default:

@@ -3,6 +3,19 @@ package coordinator
 // This file publishes the models of a stream job while it runs (docs/adr/0041-streams.md). The streamWorkflow calls the
 // publisher between two steps. A publication measures the model, checks run.publish.require, takes a checkpoint, and
 // has a server write the model and install it as the next version. streamgate.go has further checks.
+//
+// The versions here are the numbered models in the job's output, and not those of ranges. Each row of a stream is
+// scored before it is learned from, which gives the progressive metrics. The publisher reads the job's position from
+// its streamRun:
+//   - learned.Round and learned.Total count the rounds and the rows that the ranges have learned, and until is the end
+//     of the rounds that were started. rows() adds the rows of a version from whose weights a rollback has restarted.
+//   - learned.recent has the progressive metrics of the latest closed windows of rows, and closeWindow closes the
+//     current one.
+//   - pending returns the segments that are cut, but not fully learned. The job has caught up if there are none.
+//   - Lineage identifies the line of models since the last start from scratch or rollback, by the time when it began.
+//   - failure is an error with which the job will end once its model is saved. Likewise, checkpoints.stopReason is set
+//     if a user has asked it to stop.
+//   - ask sends an order, and returns a request that stays open until the response arrives.
 
 import (
 	"fmt"
@@ -83,7 +96,8 @@ type publisher struct {
 	withheld int64
 	// refusal says which requirement the last model has failed, or is "".
 	refusal string
-	// adapted counts the published versions that checkAdaptation has flagged.
+	// adapted counts the published versions that checkAdaptation has flagged. Such a model meets the requirements only
+	// because it has learned from rows on which its predecessor failed them, and which may be corrupt.
 	adapted int64
 	// adaptation is the latest warning about such a version.
 	adaptation string
@@ -176,7 +190,7 @@ func (p *publisher) checkRequirements(scores *metric.Summary) {
 	p.refusal = ""
 	p.candidate = artifact.StreamVersion{Began: s.Lineage, Rows: s.rows(), Metrics: metricsOf(scores)}
 	err := p.job.Run.Publish.Requirements().Check(p.candidate.Metrics)
-	// The weights of a rollback pass too, as long as no row has scored them.
+	// The weights that parley model rollback has restored pass too, as long as no row has scored them.
 	if err == nil || s.learned.Total.Rows == 0 && p.test == nil {
 		p.checkAdaptation()
 		return
@@ -215,11 +229,14 @@ func (p *publisher) emitPublication(text string, metrics map[string]float64) {
 func (p *publisher) checkpointAndStage() {
 	s := p.run
 	b := p.checkpoints
+	// This begins a checkpoint if one is needed, and reports whether the newest one has all that was learned.
 	saved := p.run.checkpoint(true)
 	if !saved && b.lastError != "" && b.running == nil && b.lastEnded.After(p.began) {
 		p.retryLater(fmt.Errorf("checkpoint: %s", b.lastError))
 		return
 	}
+	// A server can collect the model only when all ranges have applied the last round, and none is moving or failing
+	// over.
 	if !saved || p.ranges.moving != nil || s.learned.Round > 0 && !p.ranges.settledAt(s.until) ||
 		p.ranges.anyPromoting() {
 		return
@@ -317,7 +334,8 @@ func (p *publisher) retryLater(err error) {
 	}
 	p.abandon()
 	p.lastError = err.Error()
-	// The pause doubles with each failure, up to 256 times pollEvery or the interval of publications.
+	// The pause begins as pollEvery, one second, and doubles with each failure, up to 256 times that or the interval
+	// of publications.
 	p.retryAt = p.now.Add(min(pollEvery<<min(p.failures-1, 8), p.job.Run.Publish.Interval()))
 	if p.final {
 		p.retryAt = p.now.Add(pollEvery)
