@@ -19,6 +19,10 @@ import (
 // a group of shards whose rows are shuffled together.
 //
 // A batchPrefetcher owns the source, and calls it from one goroutine at a time.
+//
+// A step is the number of a round within its epoch. The worker's stream is its windows of that epoch, one after
+// another, and has nothing to do with stream jobs. A batch is built in a batch.Block, in which each row also has a 1 in
+// the bias column, the one after the last column of the data.
 type batchSource struct {
 	// plan fixes the windows of each epoch and the order of their rows.
 	plan *plan.Plan
@@ -76,6 +80,7 @@ func (f *batchSource) batch(ctx context.Context, round param.Round, dst *batch.B
 	scratch := batchScratches.Get().(*batchScratch)
 	defer batchScratches.Put(scratch)
 	rows := &f.rows
+	// If the plan makes each batch one whole window, no later batch needs these rows, so they go into shared memory.
 	if f.plan.WindowIsBatch() {
 		rows = &scratch.window
 		f.cached = -1
@@ -93,7 +98,8 @@ func (f *batchSource) batch(ctx context.Context, round param.Round, dst *batch.B
 	if err != nil {
 		return err
 	}
-	// A round that updates all parameters needs no list of columns, and a user's model makes its own.
+	// Number lists the distinct columns of the batch, which the worker will pull, and makes the rows refer to that
+	// list. A round that updates all parameters (Whole) needs no list, and a user's own model (RunsCode) makes its own.
 	if f.plan.Whole || f.plan.Job.Model.About().RunsCode {
 		dst.Columns = nil
 	} else {
@@ -105,7 +111,8 @@ func (f *batchSource) batch(ctx context.Context, round param.Round, dst *batch.B
 	return nil
 }
 
-// eachWindow calls each with every window that overlaps a step's batch, and with the rows of the overlap.
+// eachWindow calls each with the index of every window that overlaps a step's batch, and with the rows of the overlap.
+// These are positions in the window's shuffled order.
 func (f *batchSource) eachWindow(step int64, each func(n int, from, to int64) error) error {
 	if f.plan.WindowIsBatch() && len(f.windows) > 0 {
 		return each(int(step), 0, f.windows[step].Rows)
@@ -151,6 +158,7 @@ func (f *batchSource) load(ctx context.Context, n int, dst *windowRows) error {
 		f.loaded()
 	}
 	f.cached = n
+	// The order lists only the rows that are trained on, and not those of the holdout.
 	dst.order = f.plan.Order(f.epoch, f.worker, n, window, dst.parts)
 	if f.plan.Job.IsStream() { // a stream's shards omit bad rows, so they may be shorter than planned
 		dst.order = slices.DeleteFunc(dst.order, func(r batch.Row) bool {

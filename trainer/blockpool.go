@@ -9,6 +9,11 @@ import (
 	"parley/internal/rows/batch"
 )
 
+// This file shares the memory of mini-batches among the workers of a host, which runs one job on one trainer. A block
+// (batch.Block) is the memory of one mini-batch, and a lease is a claim to one. Neither is related to coded blocks or
+// to the leases of nodes. A worker's batchPrefetcher takes a lease before it builds a batch, and the host sets the
+// limit from its memory.
+
 // blockPool lends a bounded number of blocks to a host's workers, so that the host's memory grows with its cores and
 // not with its workers. A worker holds one from building a batch to pushing its contribution. It is safe for concurrent
 // use.

@@ -14,6 +14,9 @@ import (
 // and nmf. They change that memory in place, so it cannot move to disk later as the items of a rowstore.Store can. It
 // is either reserved in the process's budget (rowstore.Process), or mapped from a temporary file from the start. In
 // both cases it is released when the garbage collector finds its owner unreachable.
+//
+// The budget counts the bytes that all jobs of the process use for rows, and to pin memory is to reserve it there. The
+// owner is any object of the caller that lives as long as the memory is used.
 
 // CacheMemory returns size zeroed bytes for data that a training method derives from its rows. If the node is short of
 // memory, they are backed by a temporary file and onDisk is true. They are valid only while owner is reachable. what

@@ -10,16 +10,26 @@ import (
 	"parley/internal/param"
 )
 
-// This file has the part of fullBatchDriver that pulls parameters in chunks, between FullBatch.Read and the
-// contributions of a round. It serves methods such as als and nmf, whose parameters may be too large for one response.
+// This file has the part of fullBatchDriver that pulls parameters in chunks. It serves methods such as als and nmf,
+// whose parameters may be too large for one response. The driver runs all full-batch workers of a trainer, and
+// FullBatch is the method's code for them. A round begins with an ordinary pull, whose responses FullBatch.Read
+// decodes, and which tells the method what the round is for. The driver then calls pullChunks, and after that has the
+// contributions computed.
+//
+// The workers are called members, and those that take part in the current round are present. A team is a run of present
+// workers with consecutive numbers, whose contributions are summed on the trainer and pushed as one. A column is a
+// feature or an item, with all its parameters.
 
-// ChunkPuller is a FullBatch that pulls the columns of its own rows after Read, in chunks. Only a few chunks are
-// in transit at a time, so neither the trainer nor a server holds a second copy of them. Its ranges are a
-// ps.PackedState, or have a ps.ChunkedSolver.
+// ChunkPuller is a FullBatch that pulls the columns of its own rows after Read, in chunks. Only a few chunks are in
+// transit at a time, so neither the trainer nor a server holds a second copy of them. The method's server half must
+// answer such pulls, as a ps.PackedState or a ps.ChunkedSolver does.
 type ChunkPuller interface {
-	// Select finds the columns that the round's teams need, and returns the memory for pulling and pushing them.
+	// Select finds the columns that the rows of the round's workers need, and remembers them for Chunks. It returns how
+	// many bytes pulling and pushing them will take, which the driver checks before Chunks may allocate them. The
+	// workers come by team, since each team pushes a sum of its own.
 	Select(teams [][]Assignment) (bytes int64, err error)
-	// Chunks returns the pulls of those columns. It may wait for servers. first is the first worker of the round.
+	// Chunks returns the pulls of those columns. It may wait for servers. first is the present worker with the lowest
+	// number. The method uses its context for requests of its own, and runs computations through it.
 	Chunks(first Assignment) ([]Chunk, error)
 }
 
@@ -27,7 +37,8 @@ type ChunkPuller interface {
 type Chunk struct {
 	// Range is the range that is asked.
 	Range param.RangeID
-	// Offsets are sent as the offsets of the pull. They must never change, since requests share them.
+	// Offsets say what is pulled, in a form that the method's two halves agree on, such as the numbers of columns
+	// within the range. They must never change, since requests share them.
 	Offsets []uint32
 	// Dst receives the response, which must have exactly its length.
 	Dst []float32
@@ -40,7 +51,8 @@ type Chunk struct {
 // latency, but each takes the memory of a response on a server or on the trainer.
 const chunksInTransit = 8
 
-// pullChunks runs the pulls of a ChunkPuller. It returns false if the round has to begin again.
+// pullChunks runs the pulls of a ChunkPuller, and reports whether all have arrived. If not, the remaining members begin
+// the round again. An error ends the assignment of the first present worker, which reports it to the coordinator.
 func (d *fullBatchDriver) pullChunks(ctx context.Context, method ChunkPuller, present []*GroupMember) bool {
 	runs := buffer.Map(present, func(m *GroupMember) *activeWorker { return d.workers[m.ID] })
 	chunks, err := d.selectChunks(method, runs)
@@ -75,6 +87,8 @@ func (d *fullBatchDriver) pullChunks(ctx context.Context, method ChunkPuller, pr
 // selectChunks returns the chunks of the round, if there is memory for them.
 func (d *fullBatchDriver) selectChunks(method ChunkPuller, runs []*activeWorker) ([]Chunk, error) {
 	p := d.host.config.Plan
+	// If the method's sums are Exact, their order does not matter, and any run of consecutive workers may be a team.
+	// Otherwise a team must be a node of the fixed tree along which contributions are added.
 	bytes, err := method.Select(buffer.Map(d.group.Teams(p.Job.Method().Exact), d.assignments))
 	if err != nil {
 		return nil, err
@@ -83,6 +97,8 @@ func (d *fullBatchDriver) selectChunks(method ChunkPuller, runs []*activeWorker)
 	if len(runs) == 1 {
 		advice = "raise run.workers and " + advice
 	}
+	// If the memory is short, requireRound puts the number of the model's parameters (Keys) into this part of its
+	// error.
 	const purpose = "those of the %d parameters that its rows use"
 	_, err = d.host.memory.requireRound(bytes, int64(p.Keys), purpose, advice)
 	if err != nil {
@@ -106,6 +122,7 @@ func (d *fullBatchDriver) receiveChunks(ctx context.Context, chunks []Chunk) (co
 	for len(chunks)+len(open) > 0 {
 		var requests []*exchange.Request
 		for ; len(chunks) > 0 && len(open) < chunksInTransit; chunks = chunks[1:] {
+			// Front is the Worker that pulls for all members. It gives the request its worker, term and round.
 			r := d.group.Front().request(int(chunks[0].Range), exchange.Request{Offsets: chunks[0].Offsets})
 			requests = append(requests, r)
 			open[r] = chunks[0].Dst
@@ -123,6 +140,7 @@ func (d *fullBatchDriver) receiveChunks(ctx context.Context, chunks []Chunk) (co
 			if _, changed := d.handleReply(r); changed {
 				return false, nil
 			}
+		// A wakeup says that a worker has been assigned, canceled or asked to leave.
 		case <-d.wakeup:
 			return false, nil
 		}

@@ -20,6 +20,11 @@ import (
 // This file keeps a large table as coded blocks between the passes of a full-batch method. A coded block (coded.Block)
 // stores many rows by feature, as dictionaries and short codes, in a fraction of the memory of sparse rows. Methods
 // read the blocks through Host.EachBlock, and evaluations through codedRows.withBlock.
+//
+// A block has consecutive shards of one worker. Its Fields have the features, and its CSR has the targets (labels,
+// weights and exposures) and any nonzeros that are in no field. Training reads rows standardized, which means centered
+// and scaled by datasets.scaler, whereas evaluations read them in their original units. The store (rowstore.Store) is a
+// cache in memory and on disk, whose Get returns nil for an item that is absent or lost.
 
 // BlockLoader is a ShardLoader that can also load the rows of a table as coded blocks.
 type BlockLoader interface {
@@ -72,10 +77,13 @@ type blockReader struct {
 func newCodedRows(p *plan.Plan, shards ShardLoader, budget *rowstore.Budget, dir string) *codedRows {
 	loader, ok := shards.(BlockLoader)
 	method := p.Job.Method()
+	// A method that ReadsOnce keeps the rows in a form of its own, so it would not read a stored block again.
 	if !ok || !method.FullBatch() || method.ReadsOnce || loader.BlockRows() == 0 {
 		return nil
 	}
-	// Dense columns need no recurring values, so the quasi-Newton method gains from blocks of any length.
+	// A table of fewer than plan.CodedRows rows has blocks that are too short for values to recur, so dictionaries
+	// would not pay. Dense columns, which have a number in every row, need no recurring values. So the quasi-Newton
+	// method (Solver.Path) gains from blocks of any length if most columns are dense.
 	dense := p.Job.Run.Solver != nil && p.Job.Run.Solver.Path != nil && p.Job.Run.Solver.Path.Dense
 	if !dense && p.Train.Rows < plan.CodedRows {
 		return nil
@@ -199,7 +207,8 @@ func (h *Host) EachBlock(a Assignment, visit func(i int, b *coded.Block)) error 
 // over them, so such blocks are stored with the result, and in their original units only if the evaluation needs them.
 func (d *datasets) withStandardized(ctx context.Context, n int, buffer *rowstore.Buffer[coded.Block],
 	use func(*coded.Block)) error {
-	// The threshold weighs scaling in every pass against building the block once more for the evaluation.
+	// The threshold weighs scaling in every pass against building the block once more for the evaluation. In the
+	// statistics of the data, Dense says that it is a table of many numeric columns.
 	const manyColumns = 16
 	c := d.coded
 	if s := d.config.Plan.Train.Statistics; s == nil || !s.Dense || len(s.Columns) < manyColumns {
@@ -231,8 +240,10 @@ func (h *Host) BlockRows() int64 {
 	return 0
 }
 
-// LoadSetBlock is like LoadSet for consecutive shards of the training rows or the holdout. It is for methods that read
-// their rows only once, so the block is not stored.
+// LoadSetBlock returns consecutive shards of the training data as one block, in their original units. It is for methods
+// that read their rows only once, so the block is not stored. set says whether the caller wants the training rows or
+// the holdout. That decides only about the class weights: the holdout gets them if early stopping uses the weighted
+// loss (Plan.WeighsStop).
 func (h *Host) LoadSetBlock(a Assignment, set plan.Set, shards []plan.Shard) (*coded.Block, error) {
 	b, err := h.data.unweighted.(BlockLoader).LoadBlock(a.Context(), shards)
 	if err != nil {

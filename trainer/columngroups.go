@@ -13,7 +13,13 @@ import (
 )
 
 // This file chooses the columns that each pass of the Gibbs sampler of factorization machines updates. optimizerWorkers
-// uses it for the tasks of param.Blocks.
+// uses it for the tasks of param.Blocks, in which a pass over the rows sums the gradient and a block of the Hessian for
+// each column of one group.
+//
+// A column is a feature of the model, such as one category, and has width parameters. The bias counts as one more
+// column, after the last. Columns are joined into runs, and runs into groups, which are the same for the whole job. A
+// selection is what one worker has of a group. The host pulls the columns that any of its workers' rows have, and a
+// columnSet is a bitmap of positions in that list.
 
 // columnGroups partitions the columns into the groups that the Gibbs sampler updates together (param.Blocks).
 // Ideally no row has two columns of one group, so that they are conditionally independent. So each large
@@ -78,6 +84,7 @@ func findGroups(ctx context.Context, p *plan.Plan, data ShardLoader) (*columnGro
 			return nil, fmt.Errorf("load data shard %d: %w", id, err)
 		}
 		for row := range some.Rows() {
+			// Known returns the row's ascending columns, without those that the model lacks.
 			known, _, _ := some.Known(row, int(p.Train.Columns))
 			for j, c := range known {
 				columns[c]++
@@ -89,6 +96,7 @@ func findGroups(ctx context.Context, p *plan.Plan, data ShardLoader) (*columnGro
 		rows += some.Rows()
 	}
 	g := new(columnGroups)
+	// Fields has the first column of each feature of a table, and is nil if the features are unknown.
 	g.starts = buffer.Map(p.Train.Fields, func(f batch.Field) uint32 { return f.First })
 	if g.starts == nil {
 		g.starts = splitIntoRuns(together)
@@ -195,8 +203,9 @@ type columnSelection struct {
 }
 
 // selections returns the columns that each kind of pass updates: first the bias, and then each group. columns are those
-// in a worker's rows, or nil for all n. An extra selection at the end is for the job's first pass, which updates only
-// the bias but lists all columns, so that the servers allocate them.
+// in a worker's rows, or nil for all n, and the bias has the number n. setOf turns a list of columns into a set. An
+// extra selection at the end is for the job's first pass, which updates only the bias but lists all columns, so that
+// the servers allocate them.
 func (g *columnGroups) selections(columns []uint32, n uint32, setOf func([]uint32) columnSet) []columnSelection {
 	lists := make([][]uint32, 2+g.count)
 	all := make([]columnSelection, len(lists))
@@ -228,9 +237,10 @@ func (g *columnGroups) selections(columns []uint32, n uint32, setOf func([]uint3
 	return all
 }
 
-// addSquares adds the sum of squares and the count of each column's values, which the first pass reports. sums is
-// slot-major, with stride values in a slot and width in a column. The squares go to the column's first value in slot 0,
-// and the count to that in slot 1.
+// addSquares adds the sum of squares and the count of each column's values, which the first pass reports. That pass
+// lists all of the worker's columns, so a column's number in rows is its position in sums. sums consists of vectors
+// (slots) of stride values each, of which a column has width. The squares go to the column's first value in slot 0, and
+// the count to that in slot 1.
 func addSquares(rows *batch.CSR, keep func(i int) bool, sums []float64, width, stride int) {
 	columns := uint32(stride/width - 1) // the last is that of the bias
 	for i := range rows.Rows() {

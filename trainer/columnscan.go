@@ -5,6 +5,10 @@ import "parley/internal/linalg/buffer"
 // This file lets a model compute sums over all its columns although its parameters are not in memory together, as those
 // of a large topic model may not be. The evaluation (topicmodel.go) uses it, and so does code that saves or loads such
 // a model.
+//
+// A column is a feature of the model, such as a word, and has width parameters, such as one for each topic. The tail is
+// the parameters after the last column. A Finisher converts the parameters that the servers train to those of the saved
+// model, as from counts to probabilities, for which it may need such sums.
 
 // ColumnScan passes the parameters of all columns of a model to visit, in order and in runs of whole columns. A run is
 // valid only during the call. It lets a model sum over parameters that are not in memory together.
@@ -15,7 +19,7 @@ type ColumnScan func(visit func(columns []float32)) error
 const ScanAlignment = 1024
 
 // ScanColumns returns the ColumnScan of a model with so many columns of a width. read returns the parameters of the
-// columns that it is given, which others may follow.
+// columns that it is given. Further values, such as the tail, may follow them, and are ignored.
 func ScanColumns(columns int64, width int, read func(columns []uint32) ([]float32, error)) ColumnScan {
 	// A run has about runKeys parameters, or ScanAlignment columns if those have more. Narrow columns thus come in
 	// longer runs, which saves round trips.
@@ -36,9 +40,9 @@ func ScanColumns(columns int64, width int, read func(columns []uint32) ([]float3
 
 // ColumnSummer is a Model whose result for a row also depends on sums over the columns that the row lacks.
 type ColumnSummer interface {
-	// WithSums returns a model that has these sums. It takes rows that are renumbered by batch.CSR.Own, with the
-	// parameters of their columns and the tail, and gives the same bits as this model does with all parameters. scan
-	// must be from ScanColumns.
+	// WithSums returns a model that has these sums. It takes rows whose columns batch.CSR.Own has renumbered from 0,
+	// with only the parameters of these columns and the tail, and gives the same bits as this model does with all
+	// parameters. scan must be from ScanColumns.
 	WithSums(scan ColumnScan) (Model, error)
 }
 

@@ -9,9 +9,14 @@ import (
 	"parley/internal/linalg/parallel"
 )
 
-// This file has the sparse vectors of SparseWorkers. A columnSet says which columns a worker or a team has, and
+// This file has the sparse vectors of SparseWorkers, which serves full-batch methods whose rows use only some columns
+// (features) of the model. The host, which runs a job's workers on one trainer, pulls the columns that any of them
+// uses. A columnSet says which of these a worker has, or a team of workers whose contributions have been added.
 // columnValues holds their sums. Most of the code adds two such vectors over the union of their columns, which the host
 // does for every worker in every pass.
+//
+// A word is one uint64 of a set, and covers 64 columns. The width is the number of parameters of a column. The simd
+// functions do as many of the first words as they can, and return that number, which is 0 without a kernel.
 
 // columnSet is a subset of the columns that a host pulls, as a bitmap of their positions in that list. It takes one bit
 // for each pulled column, so a host can afford one for each of hundreds of workers. A set never changes once it is
@@ -81,7 +86,8 @@ func (s columnSet) gather(dst, src []float32, width int) {
 	}
 }
 
-// columnValues are float32s for the members of a set: width for each column in each of several slots, slot-major.
+// columnValues are float32s for the members of a set. They form one or more vectors, called slots, which lie one after
+// another. Each has width values for each member, in ascending order of the members.
 type columnValues struct {
 	// set has the columns.
 	set columnSet

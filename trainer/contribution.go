@@ -9,6 +9,14 @@ import (
 	"parley/internal/param"
 )
 
+// This file has the contributions of full-batch methods, and adds them on the trainer before they are pushed. Workers
+// are the leaves of a fixed binary tree, and are always added along it, so that the sum has the same bits wherever they
+// run. A team is the workers below one node, and siblings are two teams with the same parent.
+//
+// A contribution has one part for each range. A part is a []float32, whose elements are called words. It has the values
+// for the range's keys (parameters), and then scalars such as the loss. Each scalar is a float64 whose bits fill two
+// words, so it must be added as a float64 (linalg.AddMixed).
+
 // Contribution is what a team of workers gives to a round of a full-batch method. A FullBatch returns it, and the
 // FullBatchGroup adds those of sibling teams (param.WorkerTeam) and pushes the sum.
 type Contribution struct {
@@ -18,8 +26,9 @@ type Contribution struct {
 	// can thus send the sums for one range while it computes those for the next. It is called once for each range, and
 	// for one range at a time. cores limits how many workers' parts it may compute, and so hold, at the same time.
 	Deferred func(id, cores int) []float32
-	// Offsets, unless it is nil, lists the columns of each part in place of the pulled ones. It is for a
-	// TeamContributor.
+	// Offsets, unless it is nil, lists the columns of each part, relative to the start of its range. Otherwise the
+	// parts are for the pulled columns. It is for a TeamContributor, a method that computes the sum of a whole team at
+	// once, since join cannot add parts with different columns.
 	Offsets [][]uint32
 	// Scalars is the number of float64s at the end of each part (linalg.AppendWords). A part that is too short for that
 	// many consists entirely of float64s.
@@ -34,7 +43,8 @@ type Contribution struct {
 	// has acknowledged it.
 	Refs *exchange.Refs
 
-	// sparse has the sums of a pass of SparseWorkers. The Parts then hold only scalars, until they are pushed.
+	// sparse has the sums of a pass of SparseWorkers, which cover only the columns of the team's rows. The Parts then
+	// hold only scalars, until finishParts moves the sums into them. It is nil for other contributions.
 	sparse *sparseSums
 	// team has the workers whose contributions are summed in this one. The FullBatchGroup sets it.
 	team param.WorkerTeam
@@ -129,10 +139,13 @@ const pieceWords = 8 << 10
 
 // SenderAhead lets a TeamContributor that only appends to its Parts send while it computes. It returns a function to
 // call when the part for a range has grown, which reports whether it has sent something. Calls for one range must not
-// overlap with each other, or with changes of that part. c must have a Pool and no keys.
+// overlap with each other, or with changes of that part. c must have a Pool and no Offsets.
 //
-// The result is nil if nothing would be gained. That includes a host with several teams, whose pieces would displace
-// each other.
+// A piece is a request with Ahead set. It gets no reply, and only saves time: the real push has the whole part, but the
+// transport need not send its beginning again.
+//
+// The result is nil if nothing would be gained. That is so if the servers are in this process, and if the team is not
+// all of the host's workers, since the pieces of several teams would displace each other.
 func (h *Host) SenderAhead(team []Assignment, c *Contribution) func(id int) bool {
 	if !h.config.Networked || len(team) < h.workerCount() {
 		return nil

@@ -12,6 +12,17 @@ import (
 	"parley/internal/storage/rowstore"
 )
 
+// This file says where a host, which runs one job on one trainer, gets its rows. Methods reach it through Host, and the
+// evaluation calls it directly. The sets of rows (plan.Set) are:
+//   - SetTrain, the rows that are learned from, and SetHoldout, the rows of the same data that are held out.
+//   - SetValidation, further rows of that data, on which a trial is scored or the number of trees is chosen.
+//   - SetTest, the rows of the separate test data. Config.Held is its manifest, which describes its shards.
+//   - SetWeighted, the rows on which run.stop validates (plan.StopSet: the test data, or else the holdout), with class
+//     weights. Early stopping uses it if Plan.WeighsStop is true.
+//
+// Class weights multiply each row's weight by a factor for its label. To standardize rows is to center and scale them,
+// so that training does not depend on their units.
+
 // datasets gives a host the rows of its job's sets (plan.Set), and says which rows of a shard belong to a set. The
 // training rows and the holdout share the shards of the training data, and the test data has shards of its own. Rounds
 // read standardized rows from config.Train, whereas evaluations read rows in their original units from here.
@@ -72,6 +83,7 @@ func (d *datasets) forTraining(rows ShardLoader) (raw, standardized ShardLoader)
 		return rows, rows
 	}
 	return rows, mappedShards{rows, func(rows *batch.CSR, spare *batch.RowBuffer) (*batch.CSR, error) {
+		// Rows of weight 0 lose their values, which add nothing to the loss but could overflow a margin.
 		return d.scaler.ApplyIn(spare, rows).WithoutWeightless(), nil
 	}}
 }
@@ -98,7 +110,8 @@ func (d *datasets) newSummary(set plan.Set) *metric.Summary {
 	manifest, _ := d.dataOf(set)
 	sum := metric.NewSummary(manifest.Rows)
 	p := d.config.Plan
-	// With class weights, the weights of training rows are no longer counts.
+	// Counted says that a row's weight is the number of identical rows that it stands for, and ByCount makes the
+	// summary count it so. With class weights, the weights of training rows are no longer counts.
 	sum.ByCount = p.Train.Counted && (set == plan.SetTest || set == plan.SetHoldout || p.Job.Model.ClassWeight == "")
 	return sum
 }
@@ -127,6 +140,7 @@ func (h *Host) LoadSet(a Assignment, set plan.Set, id param.ShardID,
 // rowFilter tells which rows of a data shard belong to a set. Bad rows, which could not be parsed, belong to none.
 func (d *datasets) rowFilter(set plan.Set, rows *batch.CSR) func(i int) bool {
 	first := rows.FirstRow
+	// Members decides by a row's position in the data, or by its fold (rows.Folds) if the job has data.split.
 	if set != plan.SetTest {
 		return d.config.Plan.Members(set, first, rows.Folds)
 	}

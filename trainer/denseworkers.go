@@ -9,6 +9,11 @@ import (
 // DenseWorkers is the common part of the full-batch methods whose pulls and pushes list no keys, such as those with a
 // ps.DenseState on the servers. Their parameters arrive as the attachments of the responses (Worker.Attachment). A
 // method's FullBatch embeds it, and adds Read and Contribute.
+//
+// Keys are the numbers of parameters. A message needs none if both sides know its layout, as when it always has all
+// parameters. An attachment is the part of a response after the values of the listed keys, so here it is the whole
+// response. In each round the host calls Keys, pulls, passes the responses to Read, and calls Contribute for each
+// worker.
 type DenseWorkers struct {
 	// Plan is the plan of the job. The method sets it.
 	Plan *plan.Plan

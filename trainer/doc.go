@@ -3,8 +3,15 @@
 // [ServerClient], and a [Model] from the packages below method computes contributions and metrics. trainer.go has these
 // interfaces.
 //
-// A contribution is a function of the job, the worker, the round and the pulled parameters, and of no other state on
-// the trainer. So another trainer can take over a worker at any time and compute the same result.
+// A contribution is a function of the job, the worker, the round and what the servers hold. Whatever a trainer keeps
+// between rounds, such as parsed rows or the users' vectors of als, can be computed again from these. So another
+// trainer can take over a worker at any time and compute the same result.
+//
+// # Terms
+//
+// A key is the number of one parameter. A column is a feature of the model, and has Plan.Width consecutive keys. The
+// tail is the keys after the last column, such as the biases. A set is the training rows, the holdout or the test data.
+// A unit is a fixed part of a set, which the coordinator gives to one trainer to evaluate.
 //
 // # The host
 //
@@ -25,20 +32,29 @@
 // one goroutine drives it (fullbatchdriver.go, and chunks.go for large pulls). A method implements [FullBatch]
 // (method.go), and returns a [Contribution] (contribution.go) for each worker. It builds on one of two types:
 //
-//   - [DenseWorkers] (denseworkers.go), if its messages list no keys.
+//   - [DenseWorkers] (denseworkers.go), if its messages have a fixed layout, and so need not list keys.
 //   - [SparseWorkers] (sparseworkers.go), if it pulls and pushes only the columns that rows have. rowcache.go and
-//     workerrows.go keep the rows and find these columns. columnset.go and the simd files add the sparse sums.
+//     workerrows.go keep the rows and find these columns. columnset.go adds the sparse sums, with the kernels of
+//     simd_amd64.go.
 //
-// optimizerworkers.go is the FullBatch of any optim.FullBatchOptimizer, with hessianpass.go for Newton's method and
-// columngroups.go for the Gibbs sampler. Between passes, a large table is kept as coded blocks (codedrows.go). A method
-// that keeps rows in a form of its own gets the memory from cachememory.go.
+// Some solvers, such as Newton's method and the Gibbs sampler, run wholly on the servers, and only ask the workers for
+// sums over the rows. Their interface is FullBatchOptimizer, which ps/optim declares beside the mini-batch optimizers.
+// optimizerworkers.go is the FullBatch of all of them, with hessianpass.go for Newton's method and columngroups.go for
+// the Gibbs sampler.
+//
+// Between passes, a large table is kept as coded blocks (codedrows.go). A method that keeps rows in a form of its own
+// gets the memory from cachememory.go.
 //
 // # Evaluation
 //
 // evaluator (evaluate.go) computes the metrics of units of rows, with parameters from modelReader (readmodel.go, and
-// topicmodel.go and columnscan.go for models that do not fit into memory). There are special paths for coded blocks
-// (evaluateblocks.go), for models that record their fit (evaluatefit.go), for ranking (groups.go), and for models that
-// are partly on the trainers (workermodel.go). residuals.go samples the rows for prediction intervals.
+// topicmodel.go and columnscan.go for models that do not fit into memory). residuals.go samples the rows for
+// prediction intervals. There are four special paths:
+//
+//   - evaluateblocks.go evaluates coded blocks without expanding them to sparse rows.
+//   - evaluatefit.go is for models whose tail already gives their training error, as singular values do.
+//   - groups.go is for ranking, whose metrics need all rows of a query together.
+//   - workermodel.go is for models of which each worker computes a part from its rows, as in als.
 //
 // # Concurrency
 //

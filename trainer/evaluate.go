@@ -15,6 +15,11 @@ import (
 // This file computes the metrics of a model. node/agent calls Host.Evaluate when the coordinator assigns evaluation
 // units to the trainer. The general path is here, and the other files of evaluator have those for special models and
 // data.
+//
+// A unit is a fixed group of shards of one set: the training rows, the holdout or the test data. A shard may have rows
+// of several sets, so a filter, called keep, selects those that count. A summary (metric.Summary) has the sums from
+// which the metrics follow. Here "weights" are the model's parameters. An evaluationModel has all of them if the model
+// was read whole. Otherwise its weights are nil, and modelReader.withWeights fetches those that some rows use.
 
 // Evaluate evaluates units with the parameters that the servers have, and gives the summary of each to Config.Report.
 // It returns when all are done or one has failed.
@@ -22,6 +27,7 @@ func (h *Host) Evaluate(ctx context.Context, units []plan.Unit) error {
 	if len(units) == 0 {
 		return nil
 	}
+	// A user's own model runs in other processes, and a WorkerModel, such as als, evaluates itself.
 	if h.config.User != nil {
 		h.buffers.Clear()
 		return h.evaluator.evaluateBatches(ctx, h.config.User, units)
@@ -51,14 +57,17 @@ type evaluator struct {
 
 // evaluateUnits is Host.Evaluate for a Model whose parameters are all on the servers.
 func (e *evaluator) evaluateUnits(ctx context.Context, units []plan.Unit) error {
+	// Some models give their training error without being read. That leaves the units of the other sets.
 	units, err := e.evaluateRecordedFit(ctx, units)
 	if err != nil || len(units) == 0 {
 		return err
 	}
+	// The unit's number differs between trainers, and so makes them begin to read at different servers.
 	model, err := e.reader.readModel(ctx, e.reader.readsPerShard(), units[0].Number)
 	if err != nil {
 		return err
 	}
+	// The metrics of a ranking loss need all rows of a group, such as a query, together.
 	if e.config.Plan.Job.Model.RowLoss().Ranks {
 		return e.evaluateGroups(ctx, model, units)
 	}
@@ -90,10 +99,13 @@ func (e *evaluator) evaluateEach(ctx context.Context, units []plan.Unit, model e
 // a regression model it also samples the residuals that calibrate prediction intervals.
 func (e *evaluator) evaluate(ctx context.Context, u plan.Unit, model evaluationModel) (*metric.Summary, error) {
 	manifest, shards := e.data.dataOf(u.Set)
+	// share is the fraction of the rows whose residuals are sampled, or 0 for none.
 	share := e.residualShare(u.Set)
 	if share == 0 && e.evaluatesBlocks(u, model) {
 		return e.evaluateBlocks(ctx, u, model)
 	}
+	// A set with class weights has the rows of the holdout or the test data. shards applies the weights, and from here
+	// on only the choice of rows matters.
 	u.Set = e.config.Plan.RowsOf(u.Set)
 	if manifest == nil || u.Number < 0 {
 		return nil, param.Errorf(param.Invalid, "invalid evaluation unit %d of the %s data", u.Number, u.Set)
@@ -103,10 +115,12 @@ func (e *evaluator) evaluate(ctx context.Context, u plan.Unit, model evaluationM
 	var spare batch.RowBuffer
 	var collected batch.CSR // the rows that wait to be evaluated together
 	var sample batch.CSR    // the rows for addResiduals
+	// These are all shards of the unit, or a sample of them if the training data is large.
 	measured := e.config.Plan.Measured(u, manifest)
 	// The plan may measure only a run of rows from each shard.
 	runs := slices.ContainsFunc(measured, func(s plan.Shard) bool { return s.Rows < manifest.Shards[s.ID].Rows })
-	// Trees take as long for a few rows as for hundreds, so shards of fewer rows than this are joined.
+	// Trees, which are the models with Config.Assemble, take as long for a few rows as for hundreds. So shards of fewer
+	// rows than this are joined.
 	const smallShard = 2048
 	joined := e.config.Assemble != nil && len(measured) > 1 && measured[0].Rows < smallShard
 	for i, s := range measured {
@@ -115,6 +129,7 @@ func (e *evaluator) evaluate(ctx context.Context, u plan.Unit, model evaluationM
 			return nil, fmt.Errorf("load data shard %d: %w", s.ID, err)
 		}
 		keep := e.data.measuredRows(u.Set, rows)
+		// The saved model subtracts a center from columns that lie far from 0, so the evaluation does too.
 		rows = model.centers.Apply(rows)
 		if share > 0 {
 			sampled := func(i int) bool { return keep(i) && isSampled(rows.FirstRow+int64(i), share) }
@@ -189,7 +204,9 @@ func (e *evaluator) measure(model Model, set plan.Set, rows *batch.CSR, keep fun
 	asFirst := *rows
 	unseen := metric.NewSummary(0)
 	unseen.ByCount = into.ByCount
-	if !e.config.Plan.Job.Model.ExpectedLabel { // expected labels must be compared with the real ones
+	// With ExpectedLabel, numeric labels are learned as classes, and the prediction is their expected value. That can
+	// be compared with any real label, so the labels stay.
+	if !e.config.Plan.Job.Model.ExpectedLabel {
 		asFirst.Labels = slices.Repeat(classes[:1], rows.Rows())
 	}
 	model.Evaluate(&asFirst, func(i int) bool { return keep(i) && !known(i) }, weights, unseen)
@@ -197,7 +214,8 @@ func (e *evaluator) measure(model Model, set plan.Set, rows *batch.CSR, keep fun
 }
 
 // evaluationsAtOnce returns how many units are evaluated at a time. If the model was read whole, they need little
-// memory of their own, and each core gets one.
+// memory of their own, and each core gets one. Otherwise each needs memory for the parameters that it fetches, which is
+// estimated separately for topic models (inParts).
 func (e *evaluator) evaluationsAtOnce(model evaluationModel) int {
 	switch {
 	case model.weights != nil:

@@ -12,9 +12,16 @@ import (
 
 // This file evaluates a unit directly on coded blocks (see codedrows.go), which spares expanding them to sparse rows.
 // evaluator.evaluate takes this path where evaluatesBlocks allows it.
+//
+// A unit is a fixed group of shards of one set (the training rows, the holdout or the test data), and its metrics are
+// summed in a metric.Summary. A coded block stores the rows of several consecutive shards by feature. The host keeps
+// those of the training data in e.data.coded, which is nil if the job uses none. Plan.Measured returns the shards of a
+// unit that are evaluated, which may be a sample. model.weights are the model's parameters, whereas a block's Weights
+// are those of its rows.
 
 // evaluatesBlocks reports whether evaluateBlocks can take a unit. That needs a BlockEvaluator whose parameters were
-// read whole, and rows that need no centering.
+// read whole (weights), and that subtracts no centers from the rows. Test rows of classes that the model lacks need the
+// general path, and so does an invalid unit with a negative number, which that path rejects.
 func (e *evaluator) evaluatesBlocks(u plan.Unit, model evaluationModel) bool {
 	_, takesBlocks := model.Model.(BlockEvaluator)
 	if !takesBlocks || e.data.coded == nil || u.Number < 0 || model.weights == nil || model.centers != nil {
@@ -31,6 +38,7 @@ func (e *evaluator) evaluatesBlocks(u plan.Unit, model evaluationModel) bool {
 
 // evaluateBlocks is evaluate for a model that takes coded blocks.
 func (e *evaluator) evaluateBlocks(ctx context.Context, u plan.Unit, model evaluationModel) (*metric.Summary, error) {
+	// For test rows, the bias is corrected for any downsampling of the training rows.
 	weights := model.weightsFor(u.Set)
 	sum := e.data.newSummary(u.Set)
 	var scores []metric.Histogram // of each block
@@ -42,7 +50,8 @@ func (e *evaluator) evaluateBlocks(ctx context.Context, u plan.Unit, model evalu
 			if u.Set == plan.SetTrain {
 				b = e.data.weighClasses(b)
 			}
-			// Rows that the data gives the weight 0 are left out, for the reason given at datasets.measuredRows.
+			// Rows that the data gives the weight 0 are left out. Their features were not read, so they would count in
+			// auc and accuracy with a false prediction.
 			keep := func(i int) bool { return belongs(i) && batch.Weight(given, i) != 0 }
 			model.Model.(BlockEvaluator).EvaluateBlock(b, keep, weights, sum)
 		})

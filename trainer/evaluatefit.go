@@ -10,6 +10,10 @@ import (
 
 // This file evaluates the training rows of a model that already says how well it fits them. That spares every trainer
 // from reading all parameters, which for a large model takes longer than several passes.
+//
+// The training rows are divided into units, which trainers evaluate separately, each into a summary of sums such as the
+// squared error. Here each unit gets the error of a model of zeros, which needs only its rows. What the real model
+// gains over that is known only for all rows together, and is subtracted once.
 
 // FitRecorder is a Model whose tail (the parameters after the last column) records how well it fits its training rows,
 // such as the singular values of a decomposition.

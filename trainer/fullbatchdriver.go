@@ -14,6 +14,18 @@ import (
 	"parley/internal/param"
 )
 
+// This file runs the rounds of a full-batch method on one trainer. It uses these terms:
+//   - The host runs one job on the trainer. An assignment (activeWorker, often called a run) is one worker on it under
+//     one term. Its ticks and its flag waiting show the coordinator that it is not stalled, and clock.lap books the
+//     time since the last lap to an activity.
+//   - The members are the workers in the group. Those that are furthest behind are present: they take part in the
+//     current round, and the others wait. The first present one pulls for all, through the group's Front.
+//   - A team is a run of consecutive workers whose contributions are summed and pushed as one. After a range has
+//     rejected such a sum, its members repeat the round and push alone.
+//   - The method's FullBatch loads a worker's rows (Prepare), names the parameters that a round pulls (Keys), decodes
+//     the responses (Read), and computes a worker's contribution (Contribute). A TeamContributor computes that of a
+//     whole team at once.
+
 // fullBatchDriver runs all workers of a host under a full-batch method. Its goroutine steps their state machine, a
 // FullBatchGroup: it sends the group's requests, passes it the replies, and calls the method's FullBatch to compute the
 // contributions. Host.Assign starts a driver for the first worker, and the driver ends when no worker is left.
@@ -123,6 +135,8 @@ func (d *fullBatchDriver) run(ctx context.Context) {
 		if d.group.Empty() || !d.pull(ctx) {
 			continue
 		}
+		// ended says that the members have done all rounds of their assignments. The method may also end them earlier,
+		// as when it has converged.
 		present, ended := d.group.Present()
 		over := ended
 		var err error
@@ -152,7 +166,9 @@ func (d *fullBatchDriver) readResponses(first *activeWorker) (over bool, err err
 		}
 	}
 	d.host.compute(func() { over, err = d.method().Read(d.group.Front()) })
-	if round := d.group.Front().Round(); over && round%d.group.stride != 0 { // the other workers would wait forever
+	// If worker 0 relays, the others take part only in rounds that are multiples of stride, and would wait forever if
+	// the method ended in another one.
+	if round := d.group.Front().Round(); over && round%d.group.stride != 0 {
 		return false, param.Errorf(param.Invalid, "the training method has ended within an epoch, in round %d", round)
 	}
 	return over, err
@@ -213,9 +229,10 @@ func (d *fullBatchDriver) drop(m GroupMember) {
 	d.dropped = append(d.dropped, m)
 }
 
-// releaseDropped frees the coded blocks of the workers that a round goes on without. That cannot be done as they are
-// dropped, since a worker may return at once under a new term, and the evaluation reads the blocks of finished ones.
-// Those may finish before worker 0 has relayed the last rounds of the epoch.
+// releaseDropped frees the coded blocks of the dropped workers that have moved away, which shows when the host goes on
+// to their next round without them. That cannot be done as they are dropped, since a worker may return at once under a
+// new term, and the evaluation reads the blocks of finished ones. A finished worker's next round is later than the
+// rounds that worker 0 still relays, so its blocks stay.
 func (d *fullBatchDriver) releaseDropped(round param.Round) {
 	d.dropped = slices.DeleteFunc(d.dropped, func(m GroupMember) bool {
 		if m.Round <= round && !d.host.isMember(m.ID) {
@@ -246,6 +263,7 @@ func (d *fullBatchDriver) pull(ctx context.Context) bool {
 			return d.host.ranges.None()
 		}
 		keys := d.method().Keys(round)
+		// The memory budget remembers a refusal, and failure returns it below.
 		if d.admitRound(keys.keyCount()) != nil {
 			return d.host.ranges.None()
 		}
@@ -289,6 +307,7 @@ func (d *fullBatchDriver) handleReply(r exchange.Reply) (complete, changed bool)
 	}
 	err := r.Err
 	if err == nil && !r.Request.Push {
+		// A response may say that all ranges have completed this round already. The members then skip it.
 		if d.group.SkipPast(r.Request, r.Values) {
 			return false, true
 		}
@@ -296,6 +315,7 @@ func (d *fullBatchDriver) handleReply(r exchange.Reply) (complete, changed bool)
 	}
 	switch {
 	case err != nil:
+		// failed is nil if the request is obsolete, or if it was that of a team, which is then split up.
 		failed, changed := d.group.Rejected(r.Request)
 		if failed != nil {
 			if param.KindOf(err) == param.Diverged {
@@ -328,7 +348,8 @@ func (d *fullBatchDriver) contribute(ctx context.Context, present []*GroupMember
 		return
 	}
 	requests := d.group.Push()
-	// Deferred parts are sent one by one, so that each travels while the next is computed.
+	// A method may defer computing its part for each range. Complete then computes it, and returns true. Such parts are
+	// sent one by one, so that each travels while the next is computed.
 	for len(requests) > 1 && d.group.Complete(requests[0]) {
 		d.host.send(ctx, requests[:1], d.replies)
 		requests = requests[1:]
@@ -344,7 +365,8 @@ func (d *fullBatchDriver) contribute(ctx context.Context, present []*GroupMember
 	d.host.send(ctx, requests, d.replies)
 	for i, r := range runs {
 		r.busySoFar += busy
-		if round%d.host.config.Plan.PerEpoch == 0 { // see WorkerStatus.Busy
+		// The busy time is published only after an epoch's first round, so that all trainers report the same rounds.
+		if round%d.host.config.Plan.PerEpoch == 0 {
 			r.busy.Store(int64(r.busySoFar))
 		}
 		r.clock.rounds.Add(uint64(present[i].Round - round))
@@ -355,6 +377,7 @@ func (d *fullBatchDriver) contribute(ctx context.Context, present []*GroupMember
 
 // computeTeams adds the contribution of each team to the group, and reports whether all have succeeded.
 func (d *fullBatchDriver) computeTeams(present []*GroupMember) bool {
+	// If the method's sums are Exact in any order, any run of consecutive workers is a team.
 	for _, team := range d.group.Teams(d.host.config.Plan.Job.Method().Exact) {
 		runs := d.assignments(team)
 		x, err := d.method().(TeamContributor).ContributeTeam(runs)
@@ -404,6 +427,7 @@ func (d *fullBatchDriver) computeMembers(present []*GroupMember) bool {
 	var taken atomic.Int64 // members are taken in order, so that few sums wait for their siblings
 	concurrency := d.concurrency(len(present))
 	end := len(limitLoneMembers(present, max(concurrency, leastLoneMembers)))
+	// The second argument estimates the work, and is so large that every task may get a goroutine.
 	parallel.Do(concurrency, math.MaxInt32, func(int) {
 		for {
 			i := int(taken.Add(1)) - 1

@@ -10,6 +10,14 @@ import (
 	"parley/internal/plan"
 )
 
+// This file has the protocol of a trainer's full-batch workers. Contributions are added along a fixed binary tree whose
+// leaves are all workers of the job, so that the sum has the same bits wherever they run. A team (param.WorkerTeam) is
+// the consecutive workers below one node of the tree, and siblings are two teams with the same parent. A team's push
+// bears the number and the term of its first worker, and has the terms of the rest in Others.
+//
+// A method relays if only the first round of each epoch is a pass over the rows, and worker 0 alone carries sums
+// between the ranges in the others. Keys are the numbers of parameters, and a ColumnPartition lists them by range.
+
 // FullBatchGroup is the state machine of a trainer's workers under a full-batch method. They go through each
 // round together: the first one pulls for all, their contributions are added along the tree of param.WorkerTeam,
 // and each team pushes once. A range accepts or rejects a team's contribution as a whole. After a rejection
@@ -39,7 +47,8 @@ type FullBatchGroup struct {
 	unmerged []*Contribution
 	// pushes has the pushes that are not yet acknowledged.
 	pushes []*exchange.Request
-	// deferred has the pushes whose values Complete has yet to compute.
+	// deferred has the pushes whose values Complete has yet to compute. A method defers them (Contribution.Deferred),
+	// so that the part for one range can travel while the next is computed.
 	deferred map[*exchange.Request]*Contribution
 }
 
@@ -186,7 +195,8 @@ func (g *FullBatchGroup) Pulled(r *exchange.Request, values []float32) (complete
 	return true
 }
 
-// Contribution divides slot-major values of the round's keys among the ranges, and appends scalars to each part.
+// Contribution divides values for the round's keys among the ranges, and appends scalars to each part. change has one
+// or more vectors, one after another, each with a value for every key.
 func (g *FullBatchGroup) Contribution(change []float32, scalars []float64) *Contribution {
 	return &Contribution{Parts: g.front.partition.parts(nil, change, scalars), Scalars: len(scalars)}
 }
@@ -207,7 +217,9 @@ func (g *FullBatchGroup) add(m *GroupMember, x *Contribution, join func(left, ri
 	}
 }
 
-// Teams divides the members in the round into the largest teams. If the sums are exact, any run of workers is one.
+// Teams divides the members in the round into the largest teams. A member that pushes alone is a team by itself. exact
+// says that the method's sums are the same in any order. Any run of consecutive workers is then a team, and otherwise
+// only one that is a node of the tree (Valid).
 func (g *FullBatchGroup) Teams(exact bool) (teams [][]*GroupMember) {
 	for rest := g.present; len(rest) > 0; {
 		size := 1
@@ -235,6 +247,7 @@ func (g *FullBatchGroup) AddTeam(team []*GroupMember, x *Contribution) {
 // next round. The others are still in this one, for which the caller must call Begin again. If contributions may be
 // Deferred, the caller must call Complete for each push before it sends that.
 func (g *FullBatchGroup) Push() (requests []*exchange.Request) {
+	// The Parts of the sum are the teams whose siblings have not contributed here, as when another trainer has them.
 	for _, x := range append(g.unmerged, g.sum.Parts()...) {
 		at := slices.IndexFunc(g.present, func(m *GroupMember) bool { return m.ID == x.team.First })
 		team := g.present[at : at+x.team.Size]
@@ -285,6 +298,7 @@ func (g *FullBatchGroup) Complete(r *exchange.Request) bool {
 
 // Pushed takes a range's acknowledgement.
 func (g *FullBatchGroup) Pushed(r *exchange.Request) {
+	// Refs counts the users of the push's memory, which is reused after the last. It must be released only once.
 	if r.Refs != nil && slices.Contains(g.pushes, r) {
 		r.Refs.Release()
 	}
@@ -297,6 +311,7 @@ func (g *FullBatchGroup) Rejected(r *exchange.Request) (failed *GroupMember, aga
 	if r.Push && !slices.Contains(g.pushes, r) || !r.Push && g.front.pulls[r.Range] != r {
 		return nil, false
 	}
+	// A pull, or the push of a single worker, fails that worker, unless it has left or has a new term by now.
 	if len(r.Others) == 0 {
 		failed = g.Member(r.Worker)
 		if failed == nil || failed.Term != r.Term {

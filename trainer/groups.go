@@ -17,6 +17,10 @@ import (
 // This file reads and evaluates the data of ranking jobs (data.group), whose loss and metrics need all rows of a group,
 // such as a query, together. Boosted trees call Host.ReadGroups for their training rows, and evaluator calls
 // evaluateGroups. See docs/adr/0058-ranking.md.
+//
+// A group belongs to the worker whose number is its key modulo the number of workers. A set is the training rows, the
+// holdout or the test data, of which the first two share a dataset. An evaluation unit is what the coordinator gives a
+// trainer to evaluate: here the groups that one worker has in one set.
 
 // shuffler is a ShardLoader that can get the rows of some groups from the trainers that have parsed them.
 type shuffler interface {
@@ -141,7 +145,8 @@ func (g *GroupRows) take(rows *batch.CSR, list []int) {
 
 // groupUnit is an evaluation unit of a job with data.group. It has the groups of the worker with its number.
 type groupUnit struct {
-	// rows has the scored rows in their order of arrival. A group is complete only after the whole pass.
+	// rows has the scored rows in their order of arrival, in memory that may be backed by a file. A group is complete
+	// only after the whole pass.
 	rows CacheList[metric.GradedRow]
 	// sum receives the metrics of the groups.
 	sum *metric.Summary
@@ -184,6 +189,8 @@ func (e *evaluator) evaluateGroups(ctx context.Context, model evaluationModel, u
 // score adds rows with their scores to the unit, except those of weight 0, whose features were not read.
 func (u *groupUnit) score(c *Config, model evaluationModel, rows *batch.CSR) error {
 	outcomes := make([]metric.Outcome, 0, rows.Rows())
+	// A recorder is a summary that lists each row's prediction, label and weight instead of adding them up. Unknown
+	// counts the nonzeros in columns that the model lacks.
 	recorder := metric.NewRecorder(&outcomes)
 	model.Evaluate(rows, func(int) bool { return true }, model.weights, recorder)
 	u.sum.Unknown += recorder.Unknown

@@ -10,15 +10,24 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// This file has the pass of optimizerWorkers for Newton's method with a damped exact Hessian. One pass can serve the
-// models of all cross-validation folds at once (param.FoldHessians).
+// This file has the pass of optimizerWorkers for Newton's method with a damped exact Hessian. The optimizer runs on the
+// servers, and Contribute calls hessianPass to sum the gradient and the Hessian over one worker's rows. Damping gives
+// some curvature to rows that have almost none, so that a step does not throw them far across the corner of the loss.
+// It changes the steps, but not the optimum.
+//
+// The optimizer's request, p.task, is either param.Hessian, for one model, or param.FoldHessians, for the models of
+// p.task.Folds() cross-validation folds at once. p.state has the pulled values, as vectors of d floats that are called
+// slots, where d is the number of parameters (Plan.Keys). Slot 0 is the point at which the sums are taken. The slots
+// from param.FoldSlot on have each fold's difference from it.
 
-// DampedHessian is a linear model that supports param.NewtonSettings.Damped.
+// DampedHessian is a linear model that supports the damped Newton's method (param.NewtonSettings.Damped).
 type DampedHessian interface {
 	GradientAccumulator
-	// DampedHessian is like Accumulate, but also sums the Hessian. Each row's second derivative is increased by damping
-	// times its objective.Barrier times its gram.MeanSquare. The last factor damps rows with large values more, since a
-	// step moves their margins most.
+	// DampedHessian adds the gradient and the Hessian at a point of the rows that keep selects, and returns their
+	// number and the sum of their losses. Each row's second derivative is increased by damping times two factors. The
+	// first (objective.Barrier) falls only as a power of the row's distance from the corner of the loss. The second
+	// (gram.MeanSquare) is the mean square of its values, since a step moves the margins of rows with large values
+	// most.
 	DampedHessian(rows *batch.CSR, keep func(i int) bool, point []float32, damping float64, gradient []float64,
 		hessian *gram.Sum) (n int64, loss float64)
 }
@@ -47,8 +56,9 @@ type hessianSums struct {
 	gram *gram.Sum
 }
 
-// hessianPass replaces taskPass for the tasks Hessian and FoldHessians, if the model is a DampedHessian. Each fold's
-// model has d·(d+2) sums: its gradient, its Hessian and its held-out gradient.
+// hessianPass returns a worker's contribution to a pass if the job's solver is Damped. A single model has d·(d+1) sums:
+// its gradient and its Hessian. Each fold's model has d·(d+2), since its held-out gradient follows. Pushed returns the
+// number of all these sums, divided by d.
 func (p *optimizerWorkers) hessianPass(a Assignment) (*Contribution, error) {
 	pass := p.Begin(a, p.state) // an exact Hessian has all columns
 	d := int(p.Plan.Keys)
@@ -75,6 +85,7 @@ func (p *optimizerWorkers) hessianPass(a Assignment) (*Contribution, error) {
 	for _, m := range models {
 		m.gram.Finish()
 		if m.heldOut != nil {
+			// gram fills only the upper triangle. Without folds, p.finish completes the matrix.
 			mirror(m.hessian, d)
 			// If only the held-out gradient overflows, report a huge validation loss but keep the training sums.
 			if !(linalg.Dot(m.heldOut, m.heldOut) < maxGradientNorm) {
@@ -84,6 +95,7 @@ func (p *optimizerWorkers) hessianPass(a Assignment) (*Contribution, error) {
 			losses = append(losses, m.loss, m.weight, m.heldOutLoss, m.heldOutWeight)
 		}
 	}
+	// finish rounds the sums to float32, and appends the losses and weights as float64s.
 	return p.finish(pass, rows, sums, models[0].loss, models[0].weight, losses...)
 }
 
@@ -101,6 +113,7 @@ func (p *optimizerWorkers) addHessians(models []hessianSums, data *batch.CSR) (r
 		}
 		rows++
 		if p.task.Folds() > 0 {
+			// Part returns the row's fold.
 			folds[i] = int8(p.Plan.Part(data, i))
 		}
 	}

@@ -17,6 +17,11 @@ import (
 
 // This file has Host, which node/agent makes for each job on a trainer. The agent passes it the coordinator's orders
 // (Assign, Release, Revoke and Evaluate), and passes its Status and its outcomes back.
+//
+// An assignment is the order to run one worker under one term, up to some round. Under a mini-batch method each
+// assignment has a goroutine of its own. Under a full-batch method a single goroutine, the fullBatchDriver, runs them
+// all as the members of a group. The coordinator moves a worker that is stalled, which means that its WorkerStatus
+// shows neither progress nor a wait. A unit is a fixed group of shards that one trainer evaluates.
 
 // Config has what a Host needs for one job.
 type Config struct {
@@ -32,9 +37,9 @@ type Config struct {
 	// Model computes the contributions and the metrics.
 	Model Model
 	// Pulled is the number of floats that workers pull for each parameter, which are called its slots. It is 0 for a
-	// PackedLearner.
+	// method that decodes the responses itself, such as a PackedLearner.
 	Pulled int
-	// User replaces Model for a kind with kind.Kind.RunsCode. Pulled is then 1.
+	// User replaces Model for a user's own model, which runs in other processes. Pulled is then 1.
 	User UserModel
 	// Evaluator, if not nil, computes the metrics in place of Model.
 	Evaluator Model
@@ -42,14 +47,16 @@ type Config struct {
 	// needed if Model is a Finisher itself. It is applied only to a model that is read whole, so a model that may be
 	// larger than the memory (kind.Kind.InParts) must be its own Finisher.
 	Finisher Finisher
-	// Assemble builds the parameters of a variable-size model (a Compiler), such as boosted trees, from the results of
-	// its ranges (ps.ResultState). It is nil for other models.
+	// Assemble builds the parameters of a model whose size is not known before training (a Compiler), such as boosted
+	// trees. result returns what a range holds of it (ps.ResultState), and tail has all its parameters. The host does
+	// not use measured. Assemble is nil for other models.
 	Assemble func(result func(param.RangeID) ([]float32, error), ranges int) (
 		tail []float32, measured []float64, err error)
 	// TempDir is the directory for caches that do not fit into memory.
 	TempDir string
 	// OwnState turns what a worker has pulled into the state that Model learns from, and returns its floats per
-	// parameter. It is nil if they are the same.
+	// parameter. They differ in a stream job, whose servers keep an average beside each weight. It is nil if they are
+	// the same.
 	OwnState func(pulled []float32) ([]float32, int)
 	// Servers reaches the job's parameter servers.
 	Servers ServerClient
@@ -279,7 +286,8 @@ func (h *Host) Release(w param.Worker, term param.Term, until param.Round) {
 	}
 }
 
-// AskToFinish tells a method with kind.Method.FinishesOnRequest that the time limit of the job is near.
+// AskToFinish says that the time limit of the job is near. A method that can end early with a usable model
+// (kind.Method.FinishesOnRequest) checks AskedToFinish.
 func (h *Host) AskToFinish() { h.askedToFinish.Store(true) }
 
 // AskedToFinish reports whether AskToFinish has been called.

@@ -10,6 +10,11 @@ import (
 // This file keeps a host within its node's memory. memoryBudget estimates what a round needs, decides from that how
 // many workers or batches run at a time, and fails the job with advice if even one round does not fit. minibatchLoop
 // and fullBatchDriver ask it in each round. None of these decisions changes a result.
+//
+// The host runs one job on one trainer. A key is one parameter, a column has Plan.Width keys, and Config.Pulled is the
+// number of floats that are pulled for each key. A block is the memory of one mini-batch, and the host's blockPool
+// limits how many are in use. The members are the host's workers under a full-batch method. Their contributions are
+// added in pairs along a binary tree, so a sum may have to wait for the one beside it. All sizes are in bytes.
 
 // MemoryGuard keeps a host within the memory of its node.
 type MemoryGuard interface {
@@ -24,7 +29,7 @@ type MemoryGuard interface {
 type Footprint interface {
 	// Room returns the bytes that these leave for the host's rounds.
 	Room() int64
-	// Spares reports whether the host may now take so many bytes that it could do without.
+	// Spares reports whether there is room for so many bytes that the host wants only for speed, and could do without.
 	Spares(bytes int64) bool
 	// Admit checks that they fit together with a round of so many bytes and keys, and with an evaluation of so many
 	// bytes. Otherwise it acts like MemoryGuard.Require. advice says how to shrink a round.
@@ -176,9 +181,11 @@ func (b *memoryBudget) blockLimit(batchBytes int64) int {
 // maxBatchKeys returns how many parameters a batch has if none of its rows share a column.
 func (b *memoryBudget) maxBatchKeys() int64 {
 	p := b.config.Plan
-	if b.config.User != nil { // BatchKeys assumes that half of the ids recur
+	// BatchKeys estimates the keys of a batch of a user's own model, and assumes that half of its ids recur.
+	if b.config.User != nil {
 		return min(int64(p.Keys), 2*int64(p.BatchKeys()))
 	}
+	// RowValues is the mean number of nonzeros in a row.
 	return min(int64(p.Keys), int64(p.Job.Run.Batch)*p.RowValues()*int64(p.Width))
 }
 
@@ -205,8 +212,9 @@ func PartialSums(workers, concurrent int) int64 {
 }
 
 // admitFullBatch checks the memory for a round of a full-batch method that pulls the given number of keys. Each key
-// needs its offset, two copies of its pulled floats (the response and the state), and up to three pushed floats. A sum
-// that waits has been rounded, which leaves about a third of workerBytes.
+// needs its offset in the request, two copies of its pulled floats (the response and the state), and up to three pushed
+// floats, all of 4 bytes. A worker needs workerBytes while it computes. A sum that waits has been rounded from float64
+// to float32, which leaves about a third of that.
 func (b *memoryBudget) admitFullBatch(keys int64, workers int, workerBytes int64) error {
 	concurrent := min(workers, b.atOnce(workerBytes))
 	waiting := PartialSums(workers, concurrent) - int64(concurrent)

@@ -10,6 +10,11 @@ import (
 
 // This file has the interfaces between a host and a full-batch training method. The packages below method implement
 // FullBatch, and fullBatchDriver calls it. In return the method gets an Assignment for each worker.
+//
+// The host runs one job on one trainer. A method has a server half, which holds its state in the ranges, and a worker
+// half, which sums over rows. Keys are the numbers of parameters, and a ColumnPartition lists them by range. The
+// coordinator moves a worker that seems stalled, so an assignment counts its progress in ticks. Its clock.lap books the
+// time since the last lap to an activity.
 
 // FullBatch is the worker half of a full-batch training method, for all workers of a host. In
 // each round the host calls Keys, pulls once, calls Read, and then calls Contribute for each worker.
@@ -21,15 +26,17 @@ type FullBatch interface {
 	Prepare(a Assignment) error
 	// Keys returns the parameters that a round pulls and pushes.
 	Keys(round param.Round) *ColumnPartition
-	// Read takes the responses of all ranges to the pull of front, the first worker of the host.
-	// done says that the method has ended.
+	// Read takes the responses of all ranges to the round's pull. front has made that pull for all workers, and holds
+	// the responses. done says that the method has ended.
 	Read(front *Worker) (done bool, err error)
 	// Contribute returns a worker's part of the round. It is called concurrently.
 	Contribute(a Assignment) (*Contribution, error)
 }
 
-// TeamContributor is a FullBatch whose sums are exact in any order, so that it can divide the rows of several workers
-// among the cores as it likes. The host calls it in place of Contribute, for one param.WorkerTeam at a time.
+// TeamContributor is a FullBatch that computes the summed contribution of a team, a run of consecutive workers, at
+// once. The host calls it in place of Contribute, for one team at a time. If the method's sums are exact in any order
+// (kind.Method.Exact), it can divide the team's rows among the cores as it likes. Otherwise it must add the workers
+// along the fixed tree of param.WorkerTeam, so that the result does not depend on where they run.
 type TeamContributor interface {
 	// Resume precedes each Read, with the first worker of the round. Unlike Read it may wait for servers.
 	Resume(a Assignment) error

@@ -10,6 +10,16 @@ import (
 	"parley/internal/rows/batch"
 )
 
+// This file runs a worker's rounds under a mini-batch method. It uses these terms:
+//   - A block (batch.Block) is the memory of one batch, with its rows and the list of their columns. The host, which
+//     runs the job on this trainer, lends a limited number of them to its workers.
+//   - A column is a feature of the model, and has one or more keys, or parameters. Config.Pulled is the number of
+//     floats that are pulled for each key. The state has them as so many vectors, called slots. Slot 0 has the weights,
+//     and the others have what the optimizer needs.
+//   - An attachment is what follows these values in a response. If Pulled is 0, it is the whole response.
+//   - The assignment's ticks and its flag waiting show the coordinator that the worker is not stalled. clock.lap books
+//     the time since the last lap to an activity.
+
 // minibatchLoop runs the rounds of one worker under a mini-batch method, on the goroutine that Host.Assign starts for
 // it. In each round it takes a batch, pulls the batch's parameters, has the model compute a contribution, and pushes
 // that. It does not wait for the acknowledgements, but handles them during the next round.
@@ -104,8 +114,10 @@ func (s *minibatchLoop) runRound(ctx context.Context, block *batch.Block) (stopp
 	if own := s.host.config.OwnState; own != nil {
 		state, slots = own(state)
 	}
-	// The servers hold the output biases relative to the null model, and the model needs the whole ones in slot 0.
+	// The servers hold the output biases relative to the null model, which predicts a constant. The model needs the
+	// whole ones in slot 0.
 	scaling.AddOffsets(state[:len(state)/slots])
+	// Only a stream job has bounds, which limit the predicted mean under the log link.
 	block.Bounds = s.host.boundsOf(block)
 	var change []float32
 	var loss float64
@@ -122,6 +134,7 @@ func (s *minibatchLoop) runRound(ctx context.Context, block *batch.Block) (stopp
 			return false, s.host.diverged(s.worker.ID, s.worker.Round(), " of "+where)
 		}
 	}
+	// The rows were standardized, so RawLoss converts their loss to the units of the label.
 	s.push(ctx, s.worker.Push(change, int64(block.Rows()), scaling.RawLoss(loss)))
 	return false, nil
 }
@@ -170,7 +183,8 @@ func Clip(gradient []float32, rows int, most float64) {
 }
 
 // diverged returns the error for a contribution with NaN or Inf, which names the rows of the batch. where is empty, or
-// names a part of the model in the form " of ...".
+// names a part of the model in the form " of ...". Far adds a hint if the data has a value so large that it may be the
+// cause.
 func (h *Host) diverged(w param.Worker, round param.Round, where string) error {
 	rows := "the newest segment of the stream"
 	if !h.config.Plan.Job.IsStream() {
@@ -184,6 +198,8 @@ func (h *Host) diverged(w param.Worker, round param.Round, where string) error {
 // partitionOf returns the columns that a block needs, split by range. In a neural network, the bias column stands for
 // all parameters after the first layer's weights.
 func (s *minibatchLoop) partitionOf(block *batch.Block) *ColumnPartition {
+	// A SelfStopper sees from the pulled parameters when training has converged. It pulls even without rows, so that
+	// all workers stop in the same round.
 	if _, stops := s.host.config.Model.(SelfStopper); block.Rows() == 0 && !stops {
 		return s.host.ranges.None()
 	}

@@ -9,6 +9,21 @@ import (
 	"parley/internal/rows/batch"
 )
 
+// This file computes the sums over rows that a full-batch optimizer on the servers asks for, as in Newton's method and
+// the Gibbs sampler. Package method makes an optimizerWorkers for each trainer of such a job.
+//
+// A key is one parameter. The pulled state consists of Config.Pulled vectors, called slots, one after another. Each has
+// a float for each of d keys, which in a pass are only those of the worker's own columns. The sums are laid out alike,
+// in task.Pushed(d) vectors. The tasks are:
+//   - Gradient, ValidationLoss: the gradient and the loss at slot 0, of the training rows or of a held-out fold.
+//   - Diagonal, Hessian: the gradient at slot 0, and then the diagonal of the Hessian, or all its d×d elements.
+//   - Product: the Hessian at slot 1 times the direction in slot 0. The rows' second derivatives, called curvatures,
+//     are cached for it.
+//   - A task with KeysPerWeight() = each > 0: Hessian for only the d/each linear weights of a factorization machine.
+//   - A task with Block() > 0, which is the number of keys of a column: the gradient and each column's own block of the
+//     Hessian, for the group of columns (the selection) that the Gibbs sampler updates in this pass.
+//   - Over: nothing, since the optimizer has ended.
+
 // optimizerWorkers is the worker half of an optim.FullBatchOptimizer. Its rounds come in pairs: the first is
 // a pass over the rows at the current trial point, and the second carries the sum of all ranges' terms back
 // to each range.
@@ -37,7 +52,7 @@ type optimizerWorkers struct {
 	task param.FullBatchTask
 	// fold is the fold that the task holds out or validates on, counted from 1, or 0 for none.
 	fold int
-	// damping is the argument for DampedHessian.
+	// damping is how much curvature a damped Newton's method adds to the rows (see DampedHessian).
 	damping float64
 	// loss is the loss of all rows at the last trial point, as the ranges report it.
 	loss float64
@@ -57,9 +72,10 @@ func (p *optimizerWorkers) Keys(round param.Round) *ColumnPartition {
 	return p.Partition(p.isPass)
 }
 
-// Read implements FullBatch. It decodes the task, and adds up the ranges' partial sums. An attachment has float64s: the
-// task, into which the fold, the stage of smoothing and the damping are packed, then the loss, and then the range's
-// parts of a linalg.TreeSum.
+// Read implements FullBatch. It decodes the task, and adds up the ranges' partial sums. These are in the attachment,
+// which follows the pulled values in a response. It has float64s: the task, into which the fold, the stage of smoothing
+// and the damping are packed, then the loss, and then the range's parts of a linalg.TreeSum. That adds in a fixed
+// order, so the totals do not depend on how the parameters are divided among ranges.
 func (p *optimizerWorkers) Read(front *Worker) (over bool, err error) {
 	p.state = front.State()
 	sum := linalg.NewTreeSum(p.terms)
@@ -83,7 +99,8 @@ func (p *optimizerWorkers) Read(front *Worker) (over bool, err error) {
 	return p.task == param.Over, nil
 }
 
-// smooth sets the width over which the corner of the pinball loss is smoothed, for the given stage.
+// smooth sets the width over which the corner of a loss such as the pinball loss is rounded. Scaling.Smoothing is the
+// initial width, or 0 for a loss that needs none, and the optimizer narrows it from stage to stage.
 func (p *optimizerWorkers) smooth(stage int) {
 	plan := p.Plan
 	if model, ok := p.Model.(Smoother); ok && plan.Scaling != nil && plan.Scaling.Smoothing > 0 {
@@ -91,8 +108,9 @@ func (p *optimizerWorkers) smooth(stage int) {
 	}
 }
 
-// addOffsets adds the null model to the point at which the task is evaluated. The servers hold the output biases
-// relative to it. The point is slot 0, or slot 1 for a Hessian-vector product, whose slot 0 is the direction.
+// addOffsets adds the null model, which predicts a constant, to the point at which the task is evaluated. The servers
+// hold the output biases relative to it. The point is slot 0, or slot 1 for a Hessian-vector product, whose slot 0 is
+// the direction.
 func (p *optimizerWorkers) addOffsets() {
 	d := len(p.state) / p.host.config.Pulled
 	point := p.state[:d]
@@ -165,8 +183,9 @@ func (p *optimizerWorkers) taskPass(a Assignment) (*Contribution, error) {
 	return p.finish(pass, rows, sums, loss, weight)
 }
 
-// finish rounds the sums of a pass into a contribution. If they overflow, it reports OverflowLoss, on which the
-// optimizer backtracks. more has further pairs of a loss and a weight.
+// finish rounds the sums of a pass into a contribution, and appends the loss and the total weight of the rows as
+// float64s. more has further pairs of a loss and a weight. If the sums overflow, it reports the huge OverflowLoss, on
+// which the optimizer backtracks.
 func (p *optimizerWorkers) finish(pass *SparsePass, rows int64, sums []float64, loss, weight float64,
 	more ...float64) (*Contribution, error) {
 	d := len(pass.State) / p.host.config.Pulled
@@ -180,7 +199,8 @@ func (p *optimizerWorkers) finish(pass *SparsePass, rows int64, sums []float64, 
 	if selection != nil {
 		weight = float64(rows)
 	}
-	if p.task == param.Product { // report the known loss of the accepted point
+	if p.task == param.Product {
+		// A product computes no loss, so the worker reports its rows' share of the known loss at the accepted point.
 		loss = p.loss * float64(rows) / float64(max(1, p.Plan.TrainRows))
 	}
 	scalars := append([]float64{loss, weight}, more...)
@@ -206,6 +226,7 @@ func (p *optimizerWorkers) rowFilter(rows *batch.CSR) func(i int) bool {
 	}
 	validates := p.task == param.ValidationLoss
 	return func(i int) bool {
+		// Part returns the row's fold.
 		return all(i) && (p.Plan.Part(rows, i) == p.fold) == validates
 	}
 }
@@ -238,6 +259,7 @@ func (p *optimizerWorkers) accumulate(pass *SparsePass, data *batch.CSR, keep fu
 	d := len(state) / p.host.config.Pulled
 	if selection := p.selection(own); selection != nil {
 		rows, loss = model.(BlockAccumulator).AccumulateBlocks(data, keep, state[:d], selection.places, sums)
+		// In its first pass, the sampler also collects the count and the sum of squares of each column's values.
 		if p.passNumber == 0 {
 			addSquares(data, keep, sums, p.task.Block(), len(sums)/p.task.Pushed(d))
 		}

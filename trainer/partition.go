@@ -10,8 +10,14 @@ import (
 	"parley/internal/plan"
 )
 
-// This file translates lists of the model's columns into the offsets that pulls and pushes send to each range. A column
-// has one key, or parameter, for each unit of the model's width. Workers use it in every round.
+// This file translates lists of the model's columns into the offsets that pulls and pushes send to each range. Workers
+// use it in every round.
+//
+// A key is the number of one parameter. A column is a feature of the model, and in a model of width w, column c has the
+// w keys from c·w on. A range (plan.Range) has the keys from Lo up to Hi, and is Dense if every round updates them all.
+// Messages address a range in groups of Range.Width keys, which Range.Columns counts, and an offset is the number of
+// such a group within the range. Under a mini-batch method, the groups of a range that is not dense are the model's
+// columns. Under a full-batch method they are single keys.
 
 // Partitioner splits lists of columns by the ranges of a job. Workers share it.
 type Partitioner struct {
@@ -40,7 +46,7 @@ type ColumnPartition struct {
 	offsets [][]uint32
 }
 
-// All is the partition of all columns of ranges that are dense.
+// All returns the partition that has all columns of the dense ranges, and none of the others.
 func (r *Partitioner) All() *ColumnPartition { return r.Partition(nil) }
 
 // Partition splits ascending columns by range. A dense range always gets all of its columns.
@@ -113,8 +119,9 @@ func emptyPartition(ranges int) *ColumnPartition {
 // keyCount returns the number of keys in all ranges.
 func (c *ColumnPartition) keyCount() int { return c.starts[len(c.starts)-1] }
 
-// parts divides a slot-major contribution among the ranges, and appends scalars to each part. It uses memory for the
-// parts, unless that is nil.
+// parts divides a contribution among the ranges, and appends scalars to each part. change has one or more vectors,
+// called slots, one after another, each with a value for every listed key. A part has its range's piece of each slot.
+// It uses memory for the parts, unless that is nil.
 func (c *ColumnPartition) parts(memory, change []float32, scalars []float64) [][]float32 {
 	parts := make([][]float32, len(c.offsets))
 	n := c.keyCount()

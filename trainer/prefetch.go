@@ -8,6 +8,11 @@ import (
 	"parley/internal/rows/batch"
 )
 
+// This file builds the mini-batches of a worker in the background. The host, which runs a job on one trainer, has a
+// limited pool of blocks, each of which is the memory of one batch. A lease is a claim to a block, and its channel
+// granted is closed once it has one. Ticks count a worker's progress, without which the coordinator would take it for
+// stalled and move it.
+
 // batchPrefetcher builds a worker's next batch while the worker waits for the servers, since building batches
 // is most of a trainer's work. It holds up to two of the host's blocks. A batch depends only on its round, so
 // prefetching changes no result: an error is reported in the round that it belongs to, or never if that round
@@ -97,10 +102,12 @@ func (b *batchPrefetcher) build(ctx context.Context, lease *blockLease) (err err
 		return context.Cause(ctx)
 	}
 	block := lease.block
-	// Report progress after each shard, since loading a whole window can exceed the stall timeout.
+	// Report progress after each shard, since a batch may need many shards that are shuffled together, and loading them
+	// all can exceed the stall timeout.
 	b.source.loaded = func() { b.host.tickQueued(lease.round) }
 	b.host.config.Slow(func() {
 		err = b.source.batch(ctx, lease.round, block)
+		// Some models, and every user's own model (User), do part of their work before the parameters arrive.
 		if p, ok := b.host.config.Model.(BatchPreparer); ok && err == nil {
 			p.Prepare(block)
 		} else if b.host.config.User != nil && err == nil {

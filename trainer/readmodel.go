@@ -16,6 +16,17 @@ import (
 	"parley/internal/rows/batch"
 )
 
+// This file reads a model from the servers while no round runs, for an evaluation or to score a stream. It uses these
+// terms:
+//   - A key is one parameter, and the weights are their values. A column is a feature, and has Plan.Width keys. The
+//     tail is the keys after the last column, such as the biases.
+//   - The servers' weights become those of the saved model in up to three steps. A Finisher changes their form, as from
+//     counts to probabilities. A scaling.Conversion undoes the standardization of the rows. A correction of the bias
+//     undoes the downsampling of negative rows.
+//   - A model is read whole, or per shard: then some rows at a time are renumbered to the columns that they use, which
+//     their Names list, and only these columns are fetched. Topic models (inParts) decide that by their memory, in
+//     topicmodel.go.
+
 // modelReader reads the parameters of a job from its servers, for evaluations and for a Scorer. It converts them to
 // those of the saved model, and decides whether to read all at once or only those that some rows use. It is safe for
 // concurrent use.
@@ -57,8 +68,9 @@ const readBatchNonzeros = 1 << 16
 // memory, since some metrics are summed part by part. A part has 16 MiB of weights.
 const partKeys = 1 << 22
 
-// readModel returns the current model. With perShard it leaves the parameters to be read as rows need them. reader
-// is as for Config.ReadWeights.
+// readModel returns the current model. With perShard it leaves the parameters to be read as rows need them, and reads
+// only what depends on all columns: the sums of a topic model, and what the conversion needs. reader is a number that
+// differs between trainers, so that they begin with different ranges.
 func (r *modelReader) readModel(ctx context.Context, perShard bool, reader int) (e evaluationModel, err error) {
 	p := r.config.Plan
 	e.Model = cmp.Or(r.config.Evaluator, r.config.Model)
@@ -172,7 +184,8 @@ func (c *Config) ReadRange(ctx context.Context, dst []float32, id param.RangeID)
 	return err
 }
 
-// assemble reads a model of variable size.
+// assemble reads a model of variable size, such as boosted trees. Each range holds a result beside its weights.
+// Config.Assemble joins these to the model's parameters, and Compile decodes them for prediction.
 func (r *modelReader) assemble(ctx context.Context, e *evaluationModel) (err error) {
 	result := func(id param.RangeID) ([]float32, error) { return r.config.Servers.Result(ctx, id) }
 	if e.weights, _, err = r.config.Assemble(result, len(r.config.Plan.Ranges)); err != nil {
@@ -183,7 +196,8 @@ func (r *modelReader) assemble(ctx context.Context, e *evaluationModel) (err err
 }
 
 // prepareConversion reads the parameters that c needs in order to convert weights to the original units, and passes
-// them to it in batches. c may be nil.
+// them to it in batches. Undoing the centering of a column moves a multiple of its weight into the biases, so c must
+// see such columns even if no evaluated row has them. c may be nil.
 func (r *modelReader) prepareConversion(ctx context.Context, c *scaling.Conversion) error {
 	if c == nil {
 		return nil
@@ -207,6 +221,9 @@ func (r *modelReader) prepareConversion(ctx context.Context, c *scaling.Conversi
 // column, such as the biases. They are as the servers have them, without any conversion.
 func (r *modelReader) readValues(ctx context.Context, columns []uint32) ([]float32, error) {
 	p := r.config.Plan
+	// The column after the last one stands for the tail. The ranges of a full-batch method are addressed by single
+	// keys, so all of the tail must be listed. Otherwise a dense range, which is always read whole, has any further
+	// keys of the tail.
 	columns = append(slices.Clone(columns), uint32(p.Train.Columns))
 	var needed *ColumnPartition
 	if p.Job.Method().FullBatch() {
@@ -256,6 +273,9 @@ func (r *modelReader) readUsedWeights(ctx context.Context, rows *batch.CSR, mode
 //
 // That excludes one with a Config.Finisher, which is an additive model. Both its conversion and its terms refer to
 // columns by their numbers, which the rows lose when they are renumbered for a partial read.
+//
+// It also excludes trees (Config.Assemble), a job whose rounds each update all parameters (Plan.Whole), and a
+// full-batch model unless most of its parameters may have stayed 0 (Plan.MaySaveSparse).
 func (r *modelReader) readsPerShard() bool {
 	p := r.config.Plan
 	if r.inParts() {

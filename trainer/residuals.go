@@ -12,6 +12,10 @@ import (
 
 // This file samples the predictions and labels of a regression model on the holdout and the test data, as a part of
 // evaluator.evaluate. They calibrate the model's prediction intervals (internal/numeric/conformal).
+//
+// A set is the training rows, the holdout or the test data. Plan.HeldOut is the number of rows in the holdout, and
+// Config.Held describes the test data, or is nil without any. Each trainer adds its sampled rows to the summary of its
+// metrics, and the coordinator joins the summaries.
 
 // residualShare returns the share of a set's rows that is sampled, so that the sample has about conformal.SampleRows
 // rows. It exceeds 1 for a smaller set, and is 0 if the set or the model has no sample.
@@ -40,6 +44,7 @@ func (e *evaluator) addResiduals(ctx context.Context, sum *metric.Summary, model
 		return nil
 	}
 	var outcomes []metric.Outcome
+	// withWeights supplies the parameters for the rows. A recorder lists each row's outcome instead of summing metrics.
 	err := e.reader.withWeights(ctx, model, set, rows, func(rows *batch.CSR, weights []float32) {
 		model.Evaluate(rows, func(int) bool { return true }, weights, metric.NewRecorder(&outcomes))
 	})
@@ -48,6 +53,7 @@ func (e *evaluator) addResiduals(ctx context.Context, sum *metric.Summary, model
 	}
 	for _, o := range outcomes {
 		row := conformal.Row{Prediction: float32(o.Prediction), Label: float32(o.Label), Count: 1}
+		// ByCount says that a row's weight is the number of identical rows that it stands for.
 		if sum.ByCount {
 			row.Count = batch.Count(o.Weight)
 		}

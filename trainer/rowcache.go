@@ -11,6 +11,14 @@ import (
 	"parley/internal/rows/batch"
 )
 
+// This file decides which parameters a host, which runs a job's workers on one trainer, pulls for a pass of a
+// full-batch method. A column is a feature of the model, and has Plan.Width keys, or parameters. The data has
+// Plan.Train.Columns of them. The tail is the keys after these, such as the biases, and counts as further columns here.
+//
+// Columns are numbered in three ways: as in the model, by their position in the list that the host pulls, and from 0
+// within each worker. A columnSet is a bitmap of the positions. Each worker has a workerRowCache, whose columns lists
+// the model's numbers of those that its rows use, or is nil for all.
+
 // hostRowCache caches the rows of a host's workers under a full-batch method, and knows which columns they have. With
 // feature hashing or large ids most columns may be unused, and these are never pulled, summed or pushed.
 //
@@ -49,11 +57,12 @@ type hostRowCache struct {
 	}
 }
 
-// fewKeys is the number of parameters up to which a model is always pulled whole. Such a model has at most 16 KiB in a
-// slot, so renumbering the columns of all rows would save little.
+// fewKeys is the number of parameters up to which a model is always pulled whole. A vector of them has at most 16 KiB,
+// so renumbering the columns of all rows would save little.
 const fewKeys = 1 << 12
 
-// skipsUnusedColumns reports whether workers leave out the columns that no row has. An exact Hessian needs all.
+// skipsUnusedColumns reports whether workers leave out the columns that no row has. An Exact solver, for which they
+// send the whole Hessian, needs all.
 func skipsUnusedColumns(p *plan.Plan) bool {
 	return p.Keys > fewKeys && (p.Job.Run.Solver == nil || !p.Job.Run.Solver.Exact)
 }
@@ -78,6 +87,7 @@ func (c *hostRowCache) keepsShards() bool {
 		leastBytes    = 256 << 20 // are allowed in any case, also if the limit is unknown
 		shareOfMemory = 4         // a quarter of the limit counts as plenty
 	)
+	// RowValues is the mean number of nonzeros in a row.
 	bytes := c.host.HostedRows() * (1 + c.host.config.Plan.RowValues()) * nonzeroBytes
 	return !c.host.HasBlocks() || bytes <= max(leastBytes, c.host.memory.limit/shareOfMemory)
 }
@@ -149,7 +159,8 @@ func (c *hostRowCache) partition() (keys *ColumnPartition, changed bool) {
 			pulled = len(c.pulled)
 		}
 	}
-	// The positions of the pulled columns have changed, so each worker's sets are made again.
+	// The positions of the pulled columns have changed, so each worker's pulledSet is made again. Its selections, the
+	// subsets that the Gibbs sampler updates, are made again when they are next needed.
 	parallel.Do(len(workers), len(workers)*pulled, func(i int) {
 		o := workers[i]
 		o.selections = nil

@@ -9,6 +9,10 @@ import (
 // This file calls the AVX2 kernels for columnSet.gather and addUnion (columnset.go), for columns with one value each. A
 // kernel moves 8 values at a time, and so touches up to 8 behind the last one. It therefore gets only the first words
 // of a set, and the portable code does the rest. Both give the same bits.
+//
+// A columnSet is a bitmap of uint64 words, whose set bits are its members. A vector for a set has one value for each
+// member, in order, without gaps. gather copies the members' values from src, which has a value for every column, to
+// such a vector. addUnion adds the vectors a and b of the sets left and right, which gives the vector of their union.
 
 // useSIMD says that the AVX2 kernels are used.
 var useSIMD = simd.AVX2Bits

@@ -11,6 +11,19 @@ import (
 	"parley/internal/rows/coded"
 )
 
+// This file has what full-batch methods on sparse rows share on a trainer. The host runs a job's workers there, and
+// calls the method's worker half, a FullBatch, in each round. The file uses these terms:
+//   - A column is a feature of the model, and has Plan.Width keys, or parameters. A columnSet is a bitmap of some of
+//     the columns that the host pulls. A ColumnPartition lists keys by range.
+//   - Values are slot-major: they form vectors, called slots, that lie one after another, each with a float for every
+//     key. A gradient and the diagonal of a Hessian are two slots.
+//   - A team is a run of consecutive workers whose sums are added on the trainer, and pushed as one.
+//   - The push to a range has its piece of each slot as float32s, then the scalars, such as the loss, and then its
+//     share of the extra sums, which belong to no column. Scalars and extra sums are float64s that take two floats
+//     each.
+//   - A coded block stores many rows of a table by feature, in fields. It is placed if its columns have been renumbered
+//     to those of the worker.
+
 // SparseWorkers is the common part of the worker halves whose passes pull and push only the columns that rows have, and
 // whose other rounds relay sums between the ranges (ps.SparseSolver). A FullBatch embeds it.
 //
@@ -22,7 +35,7 @@ type SparseWorkers struct {
 	Plan *plan.Plan
 	// Model is the model of the job.
 	Model Model
-	// ExtraOf, unless it is nil, takes the place of ExtraPart.
+	// ExtraOf, unless it is nil, returns which extra sums go to the range with a span of keys, in place of ExtraPart.
 	ExtraOf func(param.Span) (from, to int)
 
 	// rows has the workers' rows, and knows their columns.
@@ -96,7 +109,8 @@ func (w *SparseWorkers) Partition(pass bool) *ColumnPartition {
 // WorkerBytes implements WorkerSizer.
 func (w *SparseWorkers) WorkerBytes() int64 { return w.rows.workerBytes() }
 
-// Relay returns the contribution that carries totals to every range. It is for worker 0: see kind.Method.Relays.
+// Relay returns the contribution that carries totals to every range. It is for the rounds between passes, in which only
+// worker 0 takes part.
 func (w *SparseWorkers) Relay(totals []float64) *Contribution {
 	return &Contribution{Parts: w.none.parts(nil, nil, totals), Scalars: len(totals)}
 }
@@ -207,7 +221,9 @@ const (
 
 // Finish ends the pass, and returns its contribution without scalars. sums are slot-major, and are rounded to float32.
 // extra, which may be empty, is divided among the ranges by ExtraPart, and follows the scalars. Both come from
-// SparseWorkers.Sums. If the sums are too large, the contribution has zeros, and the ranges should get OverflowLoss.
+// SparseWorkers.Sums. loss is that of the standardized rows, and is converted to the label's units for reports. If the
+// sums are too large, finite is false and the contribution has zeros. The caller should then give the ranges
+// OverflowLoss as the loss among the scalars.
 func (p *SparsePass) Finish(rows int64, loss float64, sums, extra []float64) (c *Contribution, finite bool) {
 	w := p.workers
 	if !p.shared {

@@ -13,6 +13,11 @@ import (
 // This file has what a host needs for stream jobs (docs/adr/0041-streams.md), which learn from one segment of rows
 // after another. node/agent scores each segment with a Scorer, and calls SetStep before it assigns the workers that
 // learn from it.
+//
+// A step is a number of rounds on the rows of one segment, and has a plan of its own. A column is a feature of the
+// model, and has Plan.Width of its Plan.Keys parameters, or weights. A block is one mini-batch. The bounds are for
+// models with the log link, whose gradient would otherwise grow exponentially with an unusual value of a feature. They
+// are logarithms of the predicted mean.
 
 // stepData is the plan and the training rows that batches are built from: those of one step of a stream, or else those
 // of the job.
@@ -39,7 +44,8 @@ type Scorer struct {
 	host *Host
 	// model has the parameters, or what is needed to read them as rows need them.
 	model evaluationModel
-	// set is the set that the rows belong to.
+	// set says whether the rows count as training rows, holdout or test data. For test data the bias is corrected for
+	// any downsampling of the training rows.
 	set plan.Set
 }
 
@@ -49,7 +55,9 @@ func (h *Host) NewScorer(ctx context.Context, set plan.Set, rows int64) (*Scorer
 	p := h.config.Plan
 	_, finishes := h.config.Model.(Finisher)
 	finishes = finishes || h.config.Finisher != nil
-	// Rows are few if they can use less than a quarter of the parameters. A Finisher must see all columns anyway.
+	// Rows are few if they can use less than a quarter of the parameters, given their mean number of nonzeros
+	// (RowValues). A Finisher, which converts the servers' parameters to those of the saved model, must see all columns
+	// anyway.
 	few := !finishes && 4*rows*p.RowValues()*int64(p.Width) < int64(p.Keys)
 	model, err := h.reader.readModel(ctx, few || h.reader.readsPerShard(), 0)
 	return &Scorer{h, model, set}, err
@@ -60,9 +68,11 @@ func (s *Scorer) Add(ctx context.Context, shards []*batch.CSR, into *metric.Summ
 	all := func(int) bool { return true }
 	collected := new(batch.CSR)
 	for i, rows := range shards {
+		// The saved model subtracts a center from columns that lie far from 0, so the scorer does too.
 		rows = s.model.centers.Apply(rows)
 		if s.model.weights == nil {
-			// Small shards are collected before their parameters are read, which saves round trips.
+			// The model was not read whole, so withWeights fetches the parameters that the rows use. Small shards are
+			// collected before that, which saves round trips.
 			collected.Add(rows, all)
 			if len(collected.Columns) < readBatchNonzeros && i+1 < len(shards) {
 				continue

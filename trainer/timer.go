@@ -7,7 +7,9 @@ import (
 	"parley/internal/param"
 )
 
-// This file measures where a worker's time goes. The host reports the result in WorkerStatus and in Outcome.
+// This file measures where a worker's time goes. The code that runs the worker calls lap at the end of each activity,
+// such as loading rows or waiting for a reply. The host reports the totals to the coordinator, in WorkerStatus and in
+// Outcome. The phases here are parts of a round, and not those of a job.
 
 // timePhase is a category of a worker's time: see param.WorkerTime.
 type timePhase int
@@ -16,7 +18,7 @@ const (
 	reading   timePhase = iota // loading rows, or waiting until a batch is built
 	computing                  // computing the contribution
 	pushing                    // until all ranges have acknowledged it
-	waiting                    // for the other workers: until the first range responds, or a block is free
+	waiting                    // for the other workers: until the first range responds, or memory for a batch is free
 	pulling                    // from the first response until the last
 	phases                     // is the number of phases
 )

@@ -9,6 +9,12 @@ import (
 // This file has the part of modelReader for topic models that a trainer has no room for. During an evaluation, each
 // batch of rows then pulls its own columns. That gives the same bits as the whole model, so memory may decide between
 // the two. The whole model is faster, since batches pull the frequent columns again and again.
+//
+// modelReader reads the parameters from the servers. A column is a term of the vocabulary, and has Plan.Width keys, or
+// parameters: one for each topic. The tail is the keys after the last column, so Plan.Bias(), its first key, is the
+// number of the columns' keys. Even a model that is read in batches needs sums over all columns. A ColumnSummer uses
+// them to evaluate rows, and a Finisher to convert the servers' parameters to those of the saved model, as from counts
+// to probabilities.
 
 // pulledKeyBytes is the memory for a parameter of a batch: readKeyBytes, and its offset in the request.
 const pulledKeyBytes = readKeyBytes + 4
@@ -26,14 +32,17 @@ func (r *modelReader) topicBatchColumns() int {
 	return int(keys) / r.config.Plan.Width
 }
 
-// topicBatchBytes returns the memory of a batch. Long rows, and a run of sumColumns, may exceed topicBatchColumns.
+// topicBatchBytes returns the memory of a batch. It may exceed topicBatchColumns in two cases. A batch may always have
+// twice the columns of its longest row, for which the mean (RowValues) stands here. And sumColumns reads at least
+// ScanAlignment columns at a time.
 func (r *modelReader) topicBatchBytes() int64 {
 	p := r.config.Plan
 	return pulledKeyBytes * int64(p.Width) * max(int64(r.topicBatchColumns()), 2*p.RowValues(), ScanAlignment)
 }
 
 // holdsTopics reports whether an evaluation that begins now reads the whole model. It does if the kernels can address
-// the model, and if that takes no more memory than a batch or the job can spare the memory.
+// the model with their 32 bits (plan.MaxHeldKeys), and if that takes no more memory than a batch or the job can spare
+// the memory. The Footprint knows what else the job keeps in this process, and is nil if there is nothing.
 func (r *modelReader) holdsTopics() bool {
 	bytes := r.wholeModelBytes()
 	f := r.config.Footprint
@@ -55,7 +64,8 @@ func (r *modelReader) sumColumns(ctx context.Context, e *evaluationModel) (err e
 }
 
 // newFinishFunc scans the columns for f, and returns a function that converts a result of readValues to parameters of
-// the saved model, in place.
+// the saved model, in place. Such a result has the listed columns and then the tail, so without columns it is just the
+// tail.
 func (r *modelReader) newFinishFunc(ctx context.Context, f Finisher, scan ColumnScan) (func(weights []float32), error) {
 	tail, err := r.readValues(ctx, nil)
 	if err != nil {

@@ -17,6 +17,10 @@ import (
 // A column is a feature of the model, and has one or more parameters. The tail is the parameters after the last column,
 // such as the biases. Values are slot-major if a parameter has several floats: all first floats come first, then all
 // second ones, and so on.
+//
+// The host runs one job on one trainer. A batch.CSR has sparse rows, a batch.Block is one mini-batch with the list of
+// its columns, and a coded.Block stores many rows of a table by feature. An offset is the number of a column within its
+// range. A point is a value of all parameters, and curvatures are the second derivatives of the rows' losses there.
 
 // ShardLoader loads the rows of a dataset by shard.
 type ShardLoader interface {
@@ -44,7 +48,8 @@ type Learner interface {
 	Learn(b *batch.Block, state []float32) (change []float32, loss float64)
 }
 
-// PackedLearner replaces Learner for a method that encodes its own messages (ps.PackedState). Its Config.Pulled is 0.
+// PackedLearner replaces Learner for a method that encodes its own messages, because its columns have a variable length
+// in them (ps.PackedState). Its Config.Pulled is 0. A word is one float32 of a message.
 type PackedLearner interface {
 	// PackedBytes returns the memory that LearnPacked needs for responses of so many words.
 	PackedBytes(words int) int64
@@ -56,7 +61,8 @@ type PackedLearner interface {
 
 // BatchPreparer is a Learner that preprocesses a batch before its parameters arrive.
 type BatchPreparer interface {
-	// Prepare sets the block's Ready. Blocks are prepared by goroutines of their own.
+	// Prepare stores what it computes in the block's field Ready, for Learn. Blocks are prepared by goroutines of their
+	// own.
 	Prepare(b *batch.Block)
 }
 
@@ -136,8 +142,9 @@ type ExactHessian interface {
 // BlockAccumulator is a Model that supports block coordinate methods, which solve for one column's parameters
 // given all others (param.Blocks).
 type BlockAccumulator interface {
-	// AccumulateBlocks adds the gradients and Hessian blocks of some columns (linalg.AddCurvature). places maps each
-	// column, and then the bias, to its position in sums or to param.NoPlace. The rest is as for Accumulate.
+	// AccumulateBlocks adds, for some columns, the gradient and the block of the Hessian that belongs to the column's
+	// own parameters, in the layout of linalg.AddCurvature. places maps each column, and then the bias, to its position
+	// in sums, or to param.NoPlace if it is left out. The rest is as for Accumulate.
 	AccumulateBlocks(rows *batch.CSR, keep func(i int) bool, point []float32, places []uint32,
 		sums []float64) (n int64, loss float64)
 }
@@ -149,7 +156,7 @@ type ServerClient interface {
 	Send(ctx context.Context, requests []*exchange.Request, reply func(exchange.Reply))
 	// Range passes the weights of a range at the end of training to piece, in parts and in the order of their keys.
 	Range(ctx context.Context, id param.RangeID, piece func([]float32) error) error
-	// Result returns what a range holds beside its weights (ps.ResultState).
+	// Result returns what a range holds beside its weights (ps.ResultState), such as its part of boosted trees.
 	Result(ctx context.Context, id param.RangeID) ([]float32, error)
 	// Values returns the weights of some columns at the end of training, given by their
 	// offsets in each range, in the order of ranges.

@@ -13,6 +13,11 @@ import (
 
 // This file trains and evaluates a user's own model (docs/adr/0068-own-models.md). It has the variants of
 // minibatchLoop's round and of the evaluation for such a model.
+//
+// A block (batch.Block) is one mini-batch, and is prepared once the model's Prepare has seen it. The model's parameters
+// are in dense ranges, which every batch uses whole, and in tables such as embeddings, of which a batch uses only some
+// columns. A key is one parameter. An evaluation unit is a fixed group of shards of the training rows, the holdout or
+// the test data, and its losses are added up in a summary.
 
 // UserModel is a model that runs in other processes, and computes one loss for a whole batch. The columns of its rows
 // do not select its parameters, so it says itself which ones a block needs. It is safe for concurrent use.
@@ -30,7 +35,8 @@ type UserModel interface {
 	Evaluation(ctx context.Context, servers ServerClient) (func(context.Context, *batch.Block) (float64, error), error)
 }
 
-// userRound is like runRound, but for a UserModel.
+// userRound runs one round of a UserModel: it pulls what the block needs, has the gradients computed, and pushes them.
+// A worker without rows still pulls and pushes, with no keys, since the ranges wait for every worker.
 func (s *minibatchLoop) userRound(ctx context.Context, model UserModel, block *batch.Block) error {
 	host := s.host
 	columns := s.host.ranges.None()
@@ -43,6 +49,7 @@ func (s *minibatchLoop) userRound(ctx context.Context, model UserModel, block *b
 	}
 	state := host.buffers.Get(keys)
 	defer host.buffers.Put(state)
+	// The worker copies the responses into this memory.
 	s.worker.state = state
 	defer func() { s.worker.state = nil }()
 	if err := s.pull(ctx, columns); err != nil {
@@ -100,17 +107,19 @@ func (e *evaluator) evaluateBatches(ctx context.Context, model UserModel, units 
 	return group.Wait()
 }
 
-// evaluationWindowRows is how many rows of an evaluation unit are shuffled together, as in the windows of training.
+// evaluationWindowRows is how many rows of an evaluation unit are shuffled together at least, unless fewer are left.
+// Such rows are called a window, as in training.
 const evaluationWindowRows = 32 << 10
 
 // eachRandomBatch calls use with the rows of an evaluation unit in random batches of run.batch rows. The last batch has
-// the rest, unless that would be a single row.
+// the rest. A single row, which batch normalization would refuse, joins the batch before it instead.
 func (e *evaluator) eachRandomBatch(ctx context.Context, u plan.Unit, use func(*batch.Block) error) error {
 	p := e.config.Plan
 	manifest, loader := e.data.dataOf(u.Set)
 	if manifest == nil || u.Number < 0 {
 		return param.Errorf(param.Invalid, "invalid evaluation unit %d of the %s data", u.Number, u.Set)
 	}
+	// These are all shards of the unit, or a sample. They and their rows are shuffled the same way on any trainer.
 	shards := p.Measured(u, manifest)
 	size := p.Job.Run.Batch
 	plan.ShuffleForEvaluation(shards, u, 0)

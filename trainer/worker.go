@@ -18,12 +18,16 @@ import (
 //
 // Its owner is a minibatchLoop, or a FullBatchGroup, which uses it only to pull. Values are slot-major: with several
 // floats per parameter, the first floats of all parameters come first, then all second ones, and so on.
+//
+// A key is one parameter, and a column is a feature of the model with one or more keys. A ColumnPartition lists columns
+// by range, as offsets from the start of each range, and says where each range's keys begin among all listed ones. An
+// attachment is whatever a method's server half appends to the values in a response.
 type Worker struct {
 	// ID is the number of the worker.
 	ID param.Worker
 	// Term is the term of its assignment, by which ranges reject a former owner.
 	Term param.Term
-	// pulled is the number of floats per parameter in a response.
+	// pulled is the number of floats per parameter in a response, which are its slots.
 	pulled int
 	// buffers has the memory for pushes. If it is nil, each push allocates its own.
 	buffers *BufferPool[float32]
@@ -32,7 +36,8 @@ type Worker struct {
 	round param.Round
 	// partition has the round's columns. It is nil from a push until the next Pull.
 	partition *ColumnPartition
-	// state has the pulled values of these columns. Its owner may lend the memory before Pull.
+	// state has the pulled values of these columns. Pull reuses its memory if that is large enough, so the owner may
+	// set it to a buffer of its own beforehand.
 	state []float32
 	// attachments has, for each range, what followed the values in its last response.
 	attachments [][]float32
@@ -113,7 +118,8 @@ func (w *Worker) State() []float32 { return w.state }
 // Attachment returns what follows the parameters in a range's response (ps.State). It is valid until the next round.
 func (w *Worker) Attachment(id param.RangeID) []float32 { return w.attachments[id] }
 
-// DecodeAttachment reads an attachment that is a record. The error is param.Invalid.
+// DecodeAttachment decodes an attachment that consists of a fixed sequence of numbers into the variables that fields
+// lists. The error is param.Invalid.
 func (w *Worker) DecodeAttachment(id param.RangeID, fields record.Fields) error {
 	if err := fields.Decode(w.attachments[id]); err != nil {
 		return param.Errorf(param.Invalid, "range %d: %w", id, err)
@@ -132,6 +138,9 @@ func (w *Worker) Push(change []float32, rows int64, loss float64) []*exchange.Re
 
 // pushParts is Push for a contribution that is divided among the ranges, in memory from the worker's buffers. That
 // memory returns to the pool when all ranges have acknowledged their parts, and no sender uses them.
+//
+// The owner need not wait for Settled first. A range gets its requests in order, so only the last push to it is
+// tracked. If an earlier one is still unacknowledged, its memory is left to the garbage collector.
 func (w *Worker) pushParts(parts [][]float32, memory []float32, rows int64, loss float64) []*exchange.Request {
 	var refs *exchange.Refs
 	if pool := w.buffers; pool != nil {

@@ -12,6 +12,10 @@ import (
 
 // This file has the evaluation of models that are partly on the trainers, which Host.Evaluate leaves to the model
 // itself. method/als has such a model.
+//
+// A unit is what the coordinator gives a trainer to evaluate. Here it is the rows that one worker has in one set, such
+// as the training rows or the holdout, and a summary has their metrics. A worker's part is not stored on the servers,
+// so it is read from the trainer, with ReadPart, when the model is saved.
 
 // WorkerModel is a Model of which some parts are not on the servers, but are computed by each worker from its rows and
 // the parameters, such as the vectors of the worker's users in ALS. Each evaluation unit has the number of a worker.

@@ -14,6 +14,15 @@ import (
 // This file has one worker's part of a hostRowCache. When the worker prepares, a workerReader finds the columns that
 // its rows use. In each pass (SparsePass), another one supplies the rows with these columns renumbered. It takes them
 // from the host's store if it can, and otherwise loads them again.
+//
+// This serves full-batch methods on sparse rows. A column is a feature of the model, and a worker computes with only
+// those that its rows use. The host, which runs the job on this trainer, pulls the columns of all its workers, and the
+// tail, which is the parameters after the last column. Its store (rowstore.Store) is a cache in memory and on disk.
+// Putting a value returns an item, or nil if there is no room, and Get returns nil if the item is nil or lost.
+//
+// Rows come as shards of sparse rows or, if the method readsBlocks, as the coded blocks that the host keeps. A stored
+// shard is wrapped in a coded.Block too, with only its CSR set. A point is a value of the parameters, and curvatures
+// are the second derivatives of the rows' losses there.
 
 // workerRowCache has what one worker keeps in the host's store between passes. A worker numbers the columns of its own
 // rows from 0, and these numbers are their places.
@@ -32,11 +41,12 @@ type workerRowCache struct {
 	curvatures [][]float64
 	// scratch is the memory for the curvatures of another shard, which are computed in each pass.
 	scratch []float64
-	// selections has the worker's columns for the tasks of param.Blocks. It is nil until they are needed.
+	// selections has the subsets of the worker's columns that the passes of the Gibbs sampler update. It is nil until
+	// they are needed.
 	selections []columnSelection
 }
 
-// placeList has the places of the result of coded.Block.AppendColumns.
+// placeList has the place of each column that a coded block mentions, in the order of coded.Block.AppendColumns.
 type placeList []uint32
 
 // Code implements rowstore.Value.
@@ -115,7 +125,8 @@ func (c *hostRowCache) newReader(of Assignment, o *workerRowCache) *workerReader
 // close returns the reader's buffers to the pool.
 func (r *workerReader) close() { r.buffers.Put(r.readBuffers) }
 
-// newWorkerIndex returns an empty index for the columns of one worker.
+// newWorkerIndex returns an empty index for the columns of one worker, sized for its expected number of nonzeros. Mark
+// adds columns to an index, Number ranks and returns them, and Of then translates columns to their ranks.
 func newWorkerIndex(p *plan.Plan) *batch.ColumnIndex {
 	return batch.NewColumnIndexFor(p.Train.Columns, p.Train.Rows/int64(p.Job.Run.Workers)*p.RowValues())
 }
@@ -124,6 +135,8 @@ func newWorkerIndex(p *plan.Plan) *batch.ColumnIndex {
 func (r *workerReader) prepare() (err error) {
 	p := r.host.config.Plan
 	mark := func([]uint32) {}
+	// Small models, and solvers that need the whole Hessian, keep all columns. always has those that the method wants
+	// every worker to have.
 	if skipsUnusedColumns(p) {
 		r.index = newWorkerIndex(p)
 		mark = r.index.Mark
@@ -142,6 +155,8 @@ func (r *workerReader) prepare() (err error) {
 		return err
 	}
 	used := r.index.Number()
+	// Renumbering would save little if nearly all columns are used, so it is then done only if the method asks for the
+	// exact list.
 	if int64(len(used)) == p.Train.Columns || !r.exact && nearlyAll(len(used), p) {
 		return nil
 	}
