@@ -5,10 +5,10 @@ import (
 	"sort"
 )
 
-// activeKeys is the set of a range's parameters that occur in the training data. Under a sparse full-batch method
-// (solverState), a range stores state only for these, and this type translates between the two ways to name one. An
-// offset is a parameter's index among all keys of the range, its span, and is what pulls and pushes list. A place is
-// its index among the active keys, and indexes the stored arrays.
+// activeKeys is the set of a range's parameters (keys) that occur in the training data. Under a sparse full-batch
+// method (solverState), a range stores state only for these, and this type translates between the two ways to name
+// one. An offset is a parameter's index among all keys of the range, its span, and is what pulls and pushes list. A
+// place is its index among the active keys, and indexes the stored arrays.
 //
 // Those arrays have several floats (slots) for each key, and are slot-major: slot s of place i is at s*n+i.
 type activeKeys struct {

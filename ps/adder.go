@@ -7,9 +7,11 @@ import (
 	"parley/internal/linalg"
 )
 
-// This file sums the sparse contributions to a round for sparseParameters. A contribution lists some columns by their
-// offsets in the range. A column has width parameters (keys), and a contribution has one or more floats (slots) for
-// each key. Slot-major values have slot 0 of all keys first, then slot 1, and so on.
+// This file sums the sparse contributions to a round for sparseParameters, the store of a range that updates only the
+// parameters that a round touches. That store calls sparseAdder.each when a round completes, or earlier if many
+// contributions wait. A contribution lists some columns by their offsets in the range. A column has width parameters
+// (keys), and a contribution has one or more floats (slots) for each key. Slot-major values have slot 0 of all keys
+// first, then slot 1, and so on.
 
 // sparseAddend is one sparse vector of a sum: ascending columns and their values.
 type sparseAddend struct {
@@ -36,9 +38,9 @@ const (
 	blockKeys = 1 << blockBits
 )
 
-// sparseAdder adds sparse vectors. It walks the span block by block, accumulates the addends in a dense array
-// for the block, and then extracts the touched columns. So nothing is searched or compared, and the additions
-// to each parameter happen in the order of the addends.
+// sparseAdder adds sparse vectors. It walks the range block by block, accumulates the addends in a dense array for the
+// block, and then extracts the touched columns. So nothing is searched or compared, and the additions to each
+// parameter happen in the order of the addends.
 type sparseAdder struct {
 	floats       int       // the number of slots that a contribution has for each key
 	width        int       // the number of keys in a column
@@ -59,6 +61,7 @@ type sumBlock struct {
 
 func newSparseAdder(floats, width int) sparseAdder {
 	a := sparseAdder{floats: floats, width: width, columnBits: max(0, blockBits-bits.Len(uint(width-1)))}
+	// Blocks are appended to a chunk until it has chunkKeys keys, so the last one can overshoot by its own size.
 	a.slotCapacity = chunkKeys + width<<a.columnBits
 	return a
 }

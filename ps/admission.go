@@ -8,6 +8,11 @@ import (
 	"parley/internal/param"
 )
 
+// This file implements feature admission and expiry for a range whose synchronous rounds update only the touched
+// columns. A column is the width neighbouring parameters (keys) of one feature, and a contribution touches the columns
+// that it lists. Each key has several floats (slots): its weight, and then the optimizer's accumulators. Slot-major
+// values have slot 0 of all their keys first, then slot 1, and so on.
+
 // AdmissionPolicy bounds the memory of a sparse range: it admits a column only when it is frequent enough,
 // and expires columns that are no longer updated. The zero value keeps every column forever.
 type AdmissionPolicy struct {
@@ -132,10 +137,13 @@ func (l *admissionTracker) admit(offsets, counts []uint32, fresh []float32) (
 // a longer interval saves time, and a shorter one memory. It does not affect the model.
 const minSweepRounds = 64
 
-// advance moves to the next version, and periodically frees the expired columns, in seen and in the range's store. A
-// quarter of the TTL is added to the interval, so that sweeps are rare where columns live long.
+// advance moves to the next version, and periodically frees the expired columns, in seen and in the range's store,
+// rows. A column that has expired reads as reset whether or not it was freed. A quarter of the TTL is added to the
+// interval, so that sweeps are rare where columns live long.
 func (l *admissionTracker) advance(rows rowStore) {
 	if l.TTL > 0 && (param.Round(l.version)+1)%(minSweepRounds+l.TTL/4) == 0 {
+		// Only a slabStore, which holds columns of several keys, gives up its expired columns here. Other stores keep
+		// the old values, which resetExpired hides.
 		if s, ok := rows.(*slabStore); ok {
 			s.eachColumn(func(offsets []uint32) { s.drop(l.expiredColumns(offsets)) })
 		}
@@ -171,7 +179,8 @@ func (l *admissionTracker) load(s *Snapshot) {
 	l.version = s.Version
 }
 
-// frozenAdmission is a copy-on-write view of rows together with their admission state.
+// frozenAdmission is a view of a range's values and admission state at one version, from which a checkpoint is written
+// while rounds continue.
 type frozenAdmission struct {
 	frozenRows          // the view of the parameters
 	seen       keyStore // a frozen copy of admissionTracker.seen

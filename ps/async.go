@@ -10,6 +10,10 @@ import (
 // This file is how a Range accepts contributions in the stale synchronous (SSP) and asynchronous (ASP) modes.
 // Range.Push calls applyAsync. W is the number of workers, and a window is a run of W contributions from any of them,
 // which stands in for a round.
+//
+// An update rule is local if workers take steps on their own copy of the parameters and push the change. Otherwise it
+// is a gradient rule: they push the sum of their rows' gradients, which the rule divides by RoundInfo.Rows.
+// Range.applied counts the contributions applied so far, so applied/W is the number of the current window.
 
 // asyncClocks tracks the workers' progress in SSP and ASP, where each contribution is applied on arrival and
 // exactly once. A worker's clock counts its contributions, and the range's version is the smallest clock. A
@@ -69,6 +73,8 @@ func (r *Range) applyAsync(p *Push) (advanced bool) {
 	a := r.async
 	workers := int64(r.spec.Workers)
 	a.windowRows += p.Rows
+	// Turn is the position in the run, in rounds, on which a local rule's rate decays. Steps is the mean rows of a
+	// worker in the window so far, which scales a local rule's penalty.
 	round := optim.RoundInfo{
 		Number: r.applied,
 		Turn:   r.applied / workers,

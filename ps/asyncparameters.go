@@ -7,6 +7,16 @@ import (
 	"parley/ps/optim"
 )
 
+// This file stores and updates a range's parameters in the stale synchronous (SSP) and asynchronous (ASP) modes.
+//
+// A column is the layout.width neighbouring parameters (keys) of one feature, and an offset is its index in the range.
+// A contribution touches the columns that it lists. Each key has several floats (slots): its weight, and then the
+// accumulators of the update rule. Slot-major arrays have slot 0 of all their keys first, then slot 1, and so on.
+//
+// A rule is lazy if it leaves untouched keys alone, which an L2 penalty usually prevents. It is local if workers take
+// steps on their own copy and push the change, and a gradient rule if they push sums of gradients. Its Combine
+// computes the new slots from the old ones, the contribution, and the number of workers that touched each key.
+
 // recentSlots is the number of floats (slots) that each key has after those of the update rule. They hold integers as
 // the bits of floats. The first is the number of the window in which the key was last touched. The second has its
 // touches in that window in the low 16 bits, and those in the window before in the high 16 bits.
@@ -100,6 +110,8 @@ func (t *asyncParameters) applyPart(offsets []uint32, round optim.RoundInfo, win
 }
 
 // applyAll applies a contribution, and the penalty of a window to all keys.
+//
+// A rule that is not lazy always has a flatStore, which holds all keys in one slot-major array.
 func (t *asyncParameters) applyAll(p *Push, round optim.RoundInfo, window uint32) {
 	f := t.rowStore.(*flatStore)
 	all := t.all
@@ -114,7 +126,9 @@ func (t *asyncParameters) applyAll(p *Push, round optim.RoundInfo, window uint32
 		}
 	}
 	t.capCounts(all.touched)
-	if t.rule.Local() { // l2 depends on how often a key was touched in the window
+	// A local rule's penalty depends on how many workers touched a key, so the keys that only earlier contributions of
+	// this window touched get their counts too. Their change is 0.
+	if t.rule.Local() {
 		for o, m := range all.touched {
 			if m == 0 && math.Float32bits(windows[o]) == window {
 				all.touched[o] = math.Float32bits(counts[o]) & 0xffff

@@ -14,6 +14,17 @@ import (
 // This file encodes a Snapshot, for a checkpoint, and a Handover, for a range that is sent to another server. Each
 // becomes a small JSON header and some named arrays, as docs/formats/range.md describes. Package node/agent calls it,
 // and stores or sends the result.
+//
+// A snapshot is a range at one version. A handover adds the round in progress: the sum of the first workers'
+// contributions, the contributions that are not in that sum yet, and the undo record, which has what pulls of the
+// previous version need. The arrays of a snapshot are:
+//
+//   - offsets: the columns (groups of neighbouring parameters) that it has; absent if it has all.
+//   - state: their weights, and then the optimizer's accumulators.
+//   - recent: in the stale synchronous (SSP) and asynchronous (ASP) modes, counters of each parameter's recent
+//     updates.
+//   - memory: the other state of a full-batch method.
+//   - seen: the counters by which columns are admitted and expired.
 
 // Section is a named array of 4-byte little-endian values, as it stands in a
 // file or goes over the wire.
@@ -32,14 +43,14 @@ type tallyHeader struct {
 // snapshotHeader has the fields of a Snapshot that do not grow with the range. They are described there.
 type snapshotHeader struct {
 	Version  param.Version   `json:"version"`            // the number of completed rounds
-	Since    param.Version   `json:"since,omitempty"`    // the base of a delta, or 0
+	Since    param.Version   `json:"since,omitempty"`    // the version that an incremental one builds on, or 0
 	Applied  int64           `json:"applied"`            // the number of updates
 	Total    tallyHeader     `json:"total"`              // the rows and loss so far
 	Tallies  []tallyHeader   `json:"tallies"`            // Total at the end of each epoch
 	Clocks   []param.Round   `json:"clocks,omitempty"`   // in SSP and ASP, the next round of each worker
-	Window   int64           `json:"window,omitempty"`   // in SSP and ASP, the rows of the current window
-	L2Clock  [2]float64      `json:"l2_clock,omitzero"`  // the clocks of optim.DeferredL2
-	Progress json.RawMessage `json:"progress,omitempty"` // a savedProgress
+	Window   int64           `json:"window,omitempty"`   // in SSP and ASP, the rows of the unfinished round
+	L2Clock  [2]float64      `json:"l2_clock,omitzero"`  // the running totals of optim.DeferredL2's penalty
+	Progress json.RawMessage `json:"progress,omitempty"` // a savedProgress, which is only for display
 }
 
 // handoverHeader has the fields of a Handover that do not grow with the range.

@@ -5,6 +5,10 @@ import "parley/internal/linalg/buffer"
 // This file lets Range.Freeze take incremental checkpoints of a sparse range. A delta is a snapshot with only the
 // columns that were written since the last full one. Sizes count 4-byte values: the floats of the columns, and an
 // offset for each.
+//
+// A column is the layout.width neighbouring parameters of one feature, each with rule.Slots() floats, and its offset
+// is its index in the range. To freeze a store is to take a view of it that later writes leave unchanged, so that it
+// can be written out while rounds continue.
 
 // dirtyColumns is a bitmap of the columns written since the last full snapshot. A nil pointer stands for a range that
 // takes no deltas.
@@ -17,9 +21,10 @@ type dirtyColumns struct {
 // smaller ranges the cost of a checkpoint is the number of files, not their size.
 const minDeltaSize = 1 << 18
 
-// newDirtyColumns returns an empty bitmap for a range that was just frozen, or nil if deltas are not used:
-// under an admission policy columns can also disappear, and for a wide span with few rows the bitmap would be
-// more than half the size of the range.
+// newDirtyColumns returns an empty bitmap for a range of which a full snapshot was just taken, or nil if deltas are
+// not used. That is so for a small range; under an admission policy, where columns can also expire, which a delta
+// cannot express; and if so few of the possible columns are stored that the bitmap, at one 4-byte value for 32
+// columns, would be more than half their size.
 func newDirtyColumns(t *sparseParameters) *dirtyColumns {
 	size := t.rowStore.size()
 	if t.admission != nil || size < minDeltaSize || t.layout.columns()/16 > size {

@@ -8,6 +8,14 @@ import (
 	"parley/ps/optim"
 )
 
+// This file stores and updates the parameters of a range in synchronous rounds, if the model is dense or its update
+// rule changes even the parameters that no worker touched.
+//
+// A column is the width neighbouring parameters (keys) of one feature, and an offset is its index in the range. A
+// contribution touches the columns that it lists. The rule has Slots() floats for each key, of which workers read the
+// first Pulled(), and a contribution has Pushed(). The embedded flatStore provides the number of keys n, and gather,
+// scatter and scatterAdd, which copy or add listed columns from and to an array of all n keys.
+
 // denseParameters is the parameter store (roundParameters) of a Range whose synchronous rounds update all parameters.
 // In each round, the range passes every contribution to add, in worker order, and then calls apply. The store has two
 // arrays, for the current and the previous version, and apply writes the next version over the previous one.
@@ -144,7 +152,7 @@ func (t *denseParameters) mergeCounts() {
 	t.fullCount = 0
 }
 
-// apply computes the next version from the sum, and begins a new round.
+// apply computes the next version from the sum, and begins a new round. The first penalized keys are regularized.
 func (t *denseParameters) apply(round optim.RoundInfo, penalized int) {
 	if t.hasPartial {
 		t.mergeCounts()
@@ -215,6 +223,7 @@ func (t *denseParameters) resumeToAll(sum []float32) {
 	t.fullCount = uint32(sum[n])
 }
 
+// undo returns a copy of what workers can pull of the previous version, for a range that moves or gets a replica.
 func (t *denseParameters) undo() *UndoRecord {
 	return &UndoRecord{Values: append([]float32(nil), t.previous[:t.n*t.rule.Pulled()]...)}
 }

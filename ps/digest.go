@@ -10,9 +10,12 @@ import (
 
 // This file lets package psserver check that a replica has not diverged from its range. It computes the Digest of both
 // after the same number of updates, and compares them.
+//
+// A column is the Width neighbouring parameters of one feature, each with Slots() floats, and its offset is its index
+// in the range.
 
-// digestColumns is how many columns Digest reads at a time, which bounds its buffer. The slots of each such batch are
-// summed one after the other, so a range and its replica must use the same value.
+// digestColumns is how many columns Digest reads at a time, which bounds its buffer. The slots of each such batch
+// enter the checksum one after the other, so a range and its replica must use the same value.
 const digestColumns = 1 << 10
 
 // Digest returns a checksum of the range's counters and of the state of some columns, or of all columns if
@@ -20,9 +23,10 @@ const digestColumns = 1 << 10
 func (r *Range) Digest(offsets []uint32) uint32 {
 	counters := []uint64{uint64(r.version), uint64(r.applied), uint64(r.total.Rows), math.Float64bits(r.total.Loss)}
 	sum := checksum.Update(0, buffer.View[byte](counters))
+	// Only a full-batch method has a state. It is a growingState if it allocates memory as it meets columns.
 	state := stateOf(r.parameters)
 	if _, sparse := state.(growingState); state != nil && !sparse {
-		// A dense full-batch state need not be stored by column, so all of it is summed.
+		// A dense full-batch state need not be stored by column, so the checksum covers all of it.
 		return checksum.Update(sum, bytesOf(r.Snapshot().State))
 	}
 	var values []float32
@@ -31,7 +35,9 @@ func (r *Range) Digest(offsets []uint32) uint32 {
 		r.parameters.read(values, columns)
 		sum = checksum.Update(sum, bytesOf(values))
 	}
-	if len(offsets) == 0 && !r.spec.Wide { // messages cannot tell an empty list from none
+	// An empty list means all columns, since messages cannot tell it from none. A Wide range has too many possible
+	// columns to visit, so there it means those that are stored.
+	if len(offsets) == 0 && !r.spec.Wide {
 		columns := make([]uint32, digestColumns)
 		for lo := 0; lo < r.spec.Columns(); lo += digestColumns {
 			add(buffer.Consecutive(columns, lo, min(lo+digestColumns, r.spec.Columns())))
@@ -47,6 +53,6 @@ func (r *Range) Digest(offsets []uint32) uint32 {
 	return sum
 }
 
-// Applied returns the number of updates of the parameters: one for each round in BSP, and otherwise one for each
-// contribution.
+// Applied returns the number of updates of the parameters: one for each round if rounds are synchronous, and otherwise
+// one for each contribution.
 func (r *Range) Applied() int64 { return r.applied }

@@ -9,10 +9,11 @@
 // # Terms
 //
 // A key is the index of a parameter in the model, and a span is the keys of a range. A column is the group of
-// neighbouring parameters that belong to one feature, and its width is their number. An offset is the index of a column
-// within the span. A range stores several floats for each parameter, called slots: the weight and the optimizer's
-// accumulators. Slot-major arrays have slot 0 of all parameters first, then slot 1, and so on. An update rule is lazy
-// if it leaves the parameters alone that no contribution of a round has touched.
+// neighbouring parameters that belong to one feature, and its width is their number. An offset is the index of a
+// column within the span. A range stores several floats for each parameter, called slots: the weight and the
+// optimizer's accumulators. Slot-major arrays have slot 0 of all parameters first, then slot 1, and so on. An update
+// rule is lazy if it leaves the parameters alone that no contribution of a round has touched. An attachment is a
+// full-batch method's own message to its workers, which follows the parameters in the response to a pull.
 //
 // # Callers and concurrency
 //
@@ -37,9 +38,10 @@
 //     admission.go.
 //   - asyncparameters.go applies contributions one at a time.
 //
-// These keep their values in a row store (rowstore.go): a flat array, or for a large span only the written rows, in
-// pagedstore.go (with pagedaccess.go and locate_*.go), hashstore.go or slabstore.go. penalty.go looks up the factors of
-// the penalties, and huge_*.go ask for huge pages.
+// These keep their values in a row store (rowstore.go), where a row is the slots of one column, and not a row of data.
+// It is a flat array, or for a large span only the written rows, in pagedstore.go (with pagedaccess.go and
+// locate_*.go), hashstore.go or slabstore.go. penalty.go looks up the factors of the penalties, and huge_*.go ask for
+// huge pages.
 //
 // A full-batch method defines the state of a range itself, through the interfaces of method.go:
 //

@@ -8,14 +8,17 @@ import (
 	"parley/internal/param"
 )
 
-// ReplicationGate holds back the responses of a range until its replica has acknowledged the state that they reveal. So
-// the replica can take over at any time, and workers notice only a delay. The range's driver (psserver, or the
-// simulation) calls Send for each update that it sends to the replica, Acknowledge for each reply, and Pass or PassPush
-// before each response to a worker. T is the driver's type for a response. The driver also does the locking.
+// ReplicationGate holds back the responses of a range until its replica has acknowledged the state that they reveal.
+// So the replica can take over at any time, and workers notice only a delay. The range's driver (psserver, or the
+// simulation) calls Send for each update that it sends to the replica, Acknowledge for each reply, and Pass or
+// PassPush before each response to a worker. An update is what the replica needs to repeat one change of the range:
+// the sum of a synchronous round, or else a single contribution. T is the driver's type for a response. The driver
+// also does the locking.
 //
-// A replica is created while rounds continue, and responses do not wait during that time: the gate is open. It closes
-// when the replica has caught up. Contributions to the round in progress may already have been acknowledged by then, so
-// the replica can take over only after one more update.
+// A replica is created while rounds continue, and responses do not wait during that time: the gate is open. It closes,
+// which means that responses wait for the replica from then on, when the replica has caught up. Contributions to the
+// round in progress may already have been acknowledged by then, so the replica can take over only after one more
+// update.
 type ReplicationGate[T any] struct {
 	sent         int64             // the number of updates sent to the replica
 	acked        int64             // how many of them it has acknowledged
@@ -32,8 +35,8 @@ type heldResponse[T any] struct {
 	response T
 }
 
-// MarkFresh declares that the range has sent no response from this server yet, so the replica can take over
-// as soon as it has caught up.
+// MarkFresh declares that the range has just moved to this server and has sent no response from it yet. So the replica
+// can take over as soon as it has caught up.
 func (g *ReplicationGate[T]) MarkFresh() { g.fresh = true }
 
 // BlocksRequests reports whether the range must reject requests, so that it stays fresh until the replica is
@@ -58,7 +61,7 @@ func (g *ReplicationGate[T]) Pass(answer T) bool { return g.after(g.sent, answer
 // PassPush is Pass for the acknowledgement of a contribution that the range has taken. In synchronous rounds the
 // replica gets only the sum of a whole round, so a contribution to an incomplete round waits for the next update.
 func (g *ReplicationGate[T]) PassPush(r *Range, round param.Round, answer T) bool {
-	if r.round != nil && round >= param.Round(r.version) { // the round is not complete
+	if r.round != nil && round >= param.Round(r.version) { // rounds are synchronous, and this one is not complete
 		return g.after(g.sent+1, answer)
 	}
 	return g.after(g.sent, answer)

@@ -9,6 +9,14 @@ import (
 
 // This file moves a range to another server. The old server calls Range.Handover, or ReplicaState to start a replica,
 // and the new one passes the result to Adopt, which checks it before use. codec.go encodes it for the way.
+//
+// A column is the Width neighbouring parameters (keys) of one feature, and its offset is its index in the range, whose
+// keys are its span. Each key has several floats (slots), and slot-major values have slot 0 of all their keys first.
+//
+// Range.round has the round in progress. It is nil in the asynchronous modes, which apply each contribution on
+// arrival. Under an update rule, it adds the contributions in worker order: workers 0 to next-1 are in the sum, and
+// the pushes of later ones wait. Under a full-batch method, round.teams is set instead, and holds one Push for each
+// team, which is a run of workers whose contributions are already added up. The PartialSum is then empty.
 
 // Handover is the complete state of a range in the middle of a round, for moving it to another server without
 // a rollback. It shares no memory with the range. Held pulls are not included: their senders retry them.
@@ -140,6 +148,9 @@ func (g *roundCollector) adopt(h *Handover) {
 
 // validateHandover checks a handover against this range, which was restored from its snapshot. The error is
 // Corrupt.
+//
+// The pushes must ascend by worker without overlap, and some worker must be missing, since the round would otherwise
+// have been applied.
 func (r *Range) validateHandover(h *Handover) error {
 	bad := func(format string, args ...any) error {
 		return mismatch("handover", r.spec, r.version, format, args...)

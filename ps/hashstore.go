@@ -13,6 +13,11 @@ import (
 // written, and hashStore, its implementation for the widest models. A key is named by its offset in the range. The
 // parameter stores of sparse ranges keep their values in one, and slabStore its row numbers. The methods are described
 // at the interfaces, such as rowStore.
+//
+// Values are slot-major: slot s of the i-th of m keys is at s*m+i, and slot 0 is the weight. read fills its argument
+// with as many slots as fit, and a key without a row reads as its initial weight and zeros. drop removes rows. A
+// frozen copy is one from which a checkpoint is written while rounds continue. Keys are handled in batches of
+// readKeys, so that their cache misses overlap.
 
 // keyStore is a sparse row store for single parameters: a pagedStore or a hashStore.
 type keyStore interface {
@@ -42,7 +47,8 @@ const maxPagedColumns = 1 << 28
 
 // newKeyStore returns a store with a key for each column of a range.
 func newKeyStore(spec Spec, slots int, draw func(weights []float32, offset uint32)) keyStore {
-	// The regularized keys tell the size of the whole model, so all its ranges choose alike.
+	// Wide marks a model that is too large to allocate its unused keys. Penalized, the number of regularized keys of
+	// the whole model, stands in for its size, so all its ranges choose alike. A column has Width keys.
 	if spec.Wide && uint64(spec.Penalized)/uint64(spec.Width) > maxPagedColumns {
 		return newHashStore(spec.Columns(), slots, draw)
 	}
@@ -209,6 +215,7 @@ func (t *hashStore) save(s *Snapshot) {
 	t.read(s.State, s.Offsets)
 }
 
+// load writes the rows of a snapshot, in which nil offsets stand for all keys.
 func (t *hashStore) load(s *Snapshot) {
 	offsets := s.Offsets
 	if offsets == nil {

@@ -9,6 +9,10 @@ import (
 // This file adds two contributions to a full-batch method that list different keys. A trainer pushes only the keys that
 // its own rows have, so the roundCollector needs the union of the lists whenever it joins the sums of two teams of
 // workers.
+//
+// A key is one parameter, which a contribution lists by its offset in the range (Push.Offsets). A team is a run of
+// workers whose contributions are already added up. Push.Change has the first float (slot) of all listed keys, then
+// the second, and so on, and ends with scalars such as the loss.
 
 // UnionKeys merges two strictly ascending lists of keys. It also returns the position of each one's elements in the
 // result: both[places[0][i]] is a[i], and both[places[1][j]] is b[j].

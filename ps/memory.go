@@ -3,6 +3,15 @@ package ps
 // This file estimates the memory of ranges, in bytes. With it, a node checks that a range or a checkpoint fits before
 // allocating it, and reports what each job takes. The buffers of a round are left out. A range stores some float32s
 // (slots) for each parameter (key), hence the factors of 4.
+//
+// What a range allocates depends on its store:
+//
+//   - denseParameters has all keys, twice. It serves synchronous rounds (BSP) if the model is Dense, or if the update
+//     rule is not lazy. A lazy rule leaves alone the keys that a round does not touch.
+//   - sparseParameters serves the other rules in BSP, and asyncParameters all rules in the other modes. Under a lazy
+//     rule, a small (flat) range has all keys from the start, and a large one allocates a row for each column, the
+//     keys of one feature, when it is first written. Such rows implement listedRows.
+//   - fullBatchParameters has the state of a full-batch method, which reports its own memory.
 
 // Bytes returns the memory of a new range. Sparse ranges and those of a full-batch method grow beyond it with
 // the columns that the data has.
@@ -13,7 +22,7 @@ func (s Spec) Bytes() int64 {
 	keys := int64(s.Span.Len())
 	slots := int64(s.Slots())
 	rule := s.rule()
-	once := int64(rule.Pushed()) // floats of a key that are not kept for each version
+	once := int64(rule.Pushed()) // the floats of a key that exist only once: first those of a contribution
 	if s.Penalty != nil {
 		once++ // the factor of the key's penalty
 	}
@@ -38,7 +47,7 @@ func (s Spec) FullBytes() int64 {
 // Bytes returns the memory that the range has now.
 func (r *Range) Bytes() int64 {
 	grown := sparseBytes(rowsOf(r.parameters))
-	if t, ok := r.parameters.(*sparseParameters); ok && t.admission != nil {
+	if t, ok := r.parameters.(*sparseParameters); ok && t.admission != nil { // it counts updates by column
 		grown += t.admission.seen.bytes()
 	}
 	if state, ok := stateOf(r.parameters).(growingState); ok {
@@ -64,8 +73,9 @@ func (r *Range) PendingKeyBytes() int64 {
 	return 0
 }
 
-// FreezeBytes returns the memory that Freeze allocates. Large sparse ranges share their rows with the FrozenRange, so
-// only those count that the next round is expected to change. FrozenRange.Bytes is the memory for copying all later.
+// FreezeBytes returns the memory that Freeze allocates when it captures the range for a checkpoint. Large sparse
+// ranges share their rows with the FrozenRange, so only those count that the next round is expected to change: as many
+// as the last one did (undoRows). FrozenRange.Bytes is the memory for copying all later.
 func (r *Range) FreezeBytes() int64 {
 	switch t := r.parameters.(type) {
 	case *sparseParameters:

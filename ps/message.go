@@ -3,6 +3,11 @@ package ps
 import "parley/internal/param"
 
 // This file has the requests that a driver passes to Range.Pull and Range.Push, and the responses that it gets back.
+//
+// A column is the neighbouring parameters of one feature, and requests list columns by their offsets, which count from
+// the start of the range (its span). Each parameter has several floats (slots), such as its weight and an accumulator.
+// Slot-major values have slot 0 of all listed parameters first, then slot 1, and so on. A team is a run of consecutive
+// workers on one trainer that add up their contributions before pushing.
 
 // PullTicket identifies a pull. The driver chooses it, and gets it back in the response.
 type PullTicket uint64
@@ -57,7 +62,7 @@ func (p *Push) Release() {
 // PullResponse is the response to a pull: parameter values or an error.
 type PullResponse struct {
 	Ticket PullTicket // identifies the pull
-	// Values are the slots that workers read, slot-major, followed by the attachment of a full-batch method
+	// Values are the slots that workers read, slot-major, followed by a full-batch method's own message to its workers
 	// (State.Attachment). The receiver owns them unless Done is set.
 	Values []float32
 	// Done is set if Values is shared, read-only memory. The receiver calls it afterwards, on any goroutine.

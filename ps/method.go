@@ -8,6 +8,11 @@ import (
 // This file has the interfaces through which a Range runs a training method, and fullBatchParameters, which puts the
 // State of a full-batch method in the place of the range's parameter store. The methods themselves are in package optim
 // and below package method.
+//
+// A key is one parameter, a column is Spec.Width neighbouring keys, and an offset is the index of a column in the
+// range. Each key has several floats (slots), and slot-major values have slot 0 of all their keys first. A word is a
+// float32 that carries half the bits of a float64. A Snapshot, which a checkpoint stores, has the slots (State) of
+// some columns (Offsets), and whatever else the method needs (Memory).
 
 // Method is the server half of a training method. It is an optim.Rule, which updates each
 // parameter from the sum of a round's contributions, or a FullBatch.
@@ -77,7 +82,8 @@ type SparseState interface {
 	State
 	// Bytes returns the memory that it has allocated beyond FullBatch.Bytes.
 	Bytes() int64
-	// PendingKeyBytes implements Range.PendingKeyBytes.
+	// PendingKeyBytes returns the bytes that the end of the current round will allocate for each pushed key. It is 0
+	// once the set of stored keys is fixed.
 	PendingKeyBytes() int64
 	// Stored returns the offsets of the parameters that the state holds, or nil if it holds all. ReadWeights and
 	// SetKeys are like Weights and SetWeights, but only for the parameters at the given offsets.
@@ -86,11 +92,11 @@ type SparseState interface {
 	SetKeys(offsets []uint32, w []float32)
 }
 
-// PackedState is a State whose columns have a variable length in pulls and contributions. They may have any
-// Spec.Width, and its workers may train on mini-batches (trainer.PackedLearner).
+// PackedState is a State whose columns have a variable length in pulls and contributions. Boosted trees and lda use
+// it. The columns may have any Spec.Width, and its workers may train on mini-batches (trainer.PackedLearner).
 type PackedState interface {
 	State
-	// Bytes is as for SparseState. Its snapshots list no columns, and have all state in Memory.
+	// Bytes is as for SparseState. The snapshots of a PackedState list no columns, and have all state in Memory.
 	Bytes() int64
 	// Pack returns the whole response to a pull, in memory from allocate.
 	Pack(offsets []uint32, previous bool, allocate func(n int) []float32) []float32
@@ -170,7 +176,8 @@ func stateOf(p parameterStore) State {
 	return nil
 }
 
-// fullBatchParameters adapts a State to roundParameters.
+// fullBatchParameters adapts a State to roundParameters, the interface of a range's store in synchronous rounds. The
+// range sums the contributions itself, and then calls add once with the total, and apply.
 type fullBatchParameters struct {
 	state State // the method's state of this range
 	total *Push // the sum of all workers' contributions, between add and apply; otherwise nil

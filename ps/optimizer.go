@@ -14,6 +14,14 @@ import (
 // the parameters of all ranges, such as dot products, which are called its terms. Each range attaches its share of them
 // to its responses, and worker 0 adds these up and pushes the totals back. The sums follow a fixed tree whose leaves
 // are runs of optim.LeafKeys keys, so their bits do not depend on how the model is divided into ranges.
+//
+// These terms have nothing to do with a worker's term. A key is one parameter. The range stores only the n keys that
+// occur in the data (activeKeys), out of span possible ones. An offset is an index among the possible keys, and a
+// place one among the stored keys.
+//
+// A task is what the optimizer asks workers to sum over their rows in the next pass, such as the gradient or the
+// Hessian at its trial point. The attachment is what follows the parameters in the response to a pull. Scalars are
+// float64s, each sent as two float32s (words).
 
 // OptimizerMethod is the FullBatch method that runs an optim.FullBatchOptimizer. Package method makes one for each
 // range.
@@ -51,8 +59,12 @@ func (p OptimizerMethod) NewState(spec Spec) State {
 
 func (t *optimizerSolver) Progress(int64) optim.Progress { return t.FullBatchOptimizer.Progress() }
 
-// Sums implements SparseSolver. A pass has the loss and the weight as scalars, and four more for each fold of
-// param.FoldHessians. A task with a whole Hessian needs all keys, since that has a row and a column for each.
+// Sums describes the contributions to a round: so many floats for each listed key, and then some scalars. A pass has
+// two scalars, the sums of the loss and of the sample weights. A task that trains Folds() cross-validation models at
+// once has four more for each: these two for its training rows, and for its validation rows.
+//
+// Three tasks compute a whole Hessian, which has a row and a column for every key, so workers must list all keys:
+// Hessian, those with folds, and those for the linear weights of a factorization machine (KeysPerWeight is above 0).
 func (t *optimizerSolver) Sums(round param.Round) SumLayout {
 	if round%2 == 1 {
 		return SumLayout{Scalars: t.terms}
@@ -62,6 +74,8 @@ func (t *optimizerSolver) Sums(round param.Round) SumLayout {
 	return SumLayout{PerKey: task.Pushed(t.span), Scalars: 2 + 4*task.Folds(), AllKeys: exact}
 }
 
+// Step passes the sum of a round's contributions to the optimizer. After a pass it only gathers them. With the totals
+// of the terms, a round later, it moves to its next trial point.
 func (t *optimizerSolver) Step(round param.Round, sums, words []float32) {
 	scalars := linalg.FromWords(nil, words) // loss and weight, or the totals
 	switch {
@@ -105,6 +119,8 @@ func (t *optimizerSolver) boundary(place int) leafBoundary {
 		return leafBoundary{}
 	}
 	if place < t.n {
+		// Skip the rest of the leaf of the key before: scanTo finds the first place whose offset reaches the next
+		// leaf.
 		place = t.scanTo(place, (t.offset(place-1)/optim.LeafKeys+1)*optim.LeafKeys)
 	}
 	if place >= t.n {
@@ -132,6 +148,8 @@ func (t *optimizerSolver) partialSumsBetween(from, to leafBoundary) []float64 {
 	return sum.Append(nil)
 }
 
+// Attachment tells the workers the next task, packed into one number with the fold that it holds out (Part), and the
+// last loss. An odd version follows a pass, so it also has the partial sums that worker 0 is to add up.
 func (t *optimizerSolver) Attachment(v param.Version) []float32 {
 	words := record.Fields{new(t.Task().In(t.Part())), new(t.Loss())}.Append(nil)
 	if v%2 == 1 {

@@ -12,6 +12,11 @@ import (
 //
 // A frozen copy, from which a checkpoint is written, shares the pages that have an earlier generation than the store.
 // These are copied before they are written.
+//
+// A page's header has a bitmap of its keys that have rows, and its rows are packed in key order. So rank, the number
+// of set bits before a key, is the index of its row, and inserting a row shifts the later ones. Slot 0 is the weight,
+// and t.draw, unless nil, computes the initial weights of neighbouring keys. locate is locatePortably, or an assembly
+// kernel with the same result.
 
 // readKeys is the number of keys that are looked up at once: enough for their cache
 // misses to overlap, few enough for what they bring to stay in the cache.

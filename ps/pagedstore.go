@@ -8,6 +8,14 @@ import (
 	"parley/internal/linalg/buffer"
 )
 
+// This file has the store in which a large range keeps the parameters (keys) that training has written. A row is the
+// floats (slots) of one key: its weight, and then the optimizer's accumulators. The span is all keys of the range.
+// Here a column is a single key.
+//
+// For a checkpoint, the range takes a frozen copy, which later writes leave unchanged. Another goroutine calls its
+// save, which lists the keys in Snapshot.Offsets, and puts slot 0 of all of them into Snapshot.State, then slot 1, and
+// so on.
+
 // A page is a run of keys whose header, a rowPage, fills one cache line. That leaves room for a bitmap of 256 bits.
 const (
 	pageBits  = 8             // log2 of the keys in a page
@@ -114,6 +122,7 @@ func (p *rowPage) insert(fresh []uint32, slots int) {
 	p.rerank()
 }
 
+// drop removes the rows of ascending keys, which then read as their initial values again.
 func (t *pagedStore) drop(offsets []uint32) {
 	for len(offsets) > 0 {
 		k := inPage(offsets)
@@ -175,6 +184,7 @@ func (t *pagedStore) eachColumn(visit func(offsets []uint32)) {
 	})
 }
 
+// weights appends the weights of all keys of the span, including the initial ones of keys without a row.
 func (t *pagedStore) weights(dst []float32) []float32 {
 	n := len(dst)
 	dst = append(dst, make([]float32, t.n)...)
@@ -202,14 +212,17 @@ func (t *pagedStore) frozen() keyStore {
 	return &pagedStore{n: t.n, slots: t.slots, keys: t.keys, zeros: t.zeros, pages: slices.Clone(t.pages)}
 }
 
+// size returns the number of 4-byte values that save copies: an offset and a row for each key.
 func (t *pagedStore) size() int { return t.keys * (1 + t.slots) }
 
+// thaw ends the use of a frozen copy. The garbage collector frees its rows, so there is nothing to do.
 func (t *pagedStore) thaw() {}
 
 func (t *pagedStore) count() int { return t.keys }
 
 func (t *pagedStore) bytes() int64 { return t.freezeBytes() + 4*int64(t.keys)*int64(t.slots) }
 
+// freezeBytes returns the memory that frozen allocates, which is that of the page headers.
 func (t *pagedStore) freezeBytes() int64 {
 	return int64(unsafe.Sizeof(rowPage{})) * int64(len(t.pages))
 }

@@ -14,6 +14,9 @@ import (
 // A column is a group of neighbouring parameters (keys), and is named by its offset in the range. Each key has several
 // floats (slots), of which slot 0 is the weight. Slot-major values have slot 0 of all their keys first, then slot 1,
 // and so on.
+//
+// The span is all keys of the range. An undo record has the values that the last round overwrote, so that the previous
+// version can still be pulled.
 
 // parameterStore holds the weights and optimizer state of a range. Values are slot-major, and column offsets
 // ascend.
@@ -50,8 +53,8 @@ type roundParameters interface {
 	resume(sum *PartialSum, undo *UndoRecord)
 }
 
-// newRoundParameters returns the store that suits the method: sparseParameters for a lazy update rule, unless
-// the range is dense.
+// newRoundParameters returns the store that suits the method: sparseParameters for a lazy update rule, which leaves
+// alone the keys that a round does not touch, unless rounds touch most keys anyway (Spec.Dense).
 func newRoundParameters(spec Spec) roundParameters {
 	if method := spec.FullBatch(); method != nil {
 		return &fullBatchParameters{state: method.NewState(spec)}
@@ -64,6 +67,7 @@ func newRoundParameters(spec Spec) roundParameters {
 		return t
 	}
 	t := newSparseParameters(spec.layout(), newRowStore(spec, rule.Slots()), rule)
+	// The contributions of few workers are all kept until the round ends, since a partial sum would take more memory.
 	if spec.Workers <= FewWorkers {
 		t.pendingLimit = math.MaxInt
 	}

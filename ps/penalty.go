@@ -6,15 +6,15 @@ import (
 	"parley/ps/optim"
 )
 
-// factorLookup finds the penalty factors of a range's keys, which the range's store passes to the update rule or
-// solver. A key's L1 strength is multiplied by its factor, and its L2 strength by the square. The factors come from the
-// scaling of the features (scaling.Penalty). The zero value is that of a range whose factors are all 1, and returns
-// none.
+// factorLookup finds the penalty factors of a range's parameters (keys), which the range's store passes to the update
+// rule or solver. A key's L1 strength is multiplied by its factor, and its L2 strength by the square. Training uses
+// standardized features, and the factors make a penalty that is meant for the weights of the raw features apply to the
+// trained ones (scaling.Penalty). The zero value is that of a range whose factors are all 1, and returns none.
 type factorLookup struct {
 	penalty *scaling.Penalty // the factors of the whole model; nil if all are 1
 	span    param.Span       // the keys of the range
-	width   int              // the number of keys in a column
-	found   []float32        // the buffer for the result of the method of
+	width   int              // the number of keys in a column, which are those of one feature
+	found   []float32        // the reused buffer that factorLookup.of returns
 }
 
 func (s Spec) factors() factorLookup {

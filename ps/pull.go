@@ -9,6 +9,13 @@ import (
 // This file is the path of a pull through a Range. The driver calls Pull, which responds at once if the version exists,
 // and otherwise holds the pull. Push calls releasePulls whenever it has made a new version. An attachment is the
 // message of a full-batch method to its workers, which follows the parameters in a response (State.Attachment).
+//
+// A pull for round r asks for version r of some columns. A column is the Width parameters of one feature, for each of
+// which workers read Pulled() floats (slots). In synchronous rounds (BSP) r.round is set. In the stale synchronous
+// (SSP) and asynchronous (ASP) modes, r.async is set instead, and the version is the round of the slowest worker.
+//
+// With Spec.Relays, a pass of a full-batch method is a round of all workers, followed by relay rounds to which only
+// worker 0 contributes. stateOf returns the state of a full-batch method, and nil under an update rule.
 
 // releasePulls responds to the held pulls whose version now exists.
 func (r *Range) releasePulls() (answers []PullResponse) {
@@ -35,8 +42,8 @@ func (r *Range) releasePulls() (answers []PullResponse) {
 	return answers
 }
 
-// sharesResponse reports whether a pull gets only the attachment that is the same for all workers but the first. One
-// copy then serves all trainers, and stays in the CPU cache while it is sent.
+// sharesResponse reports whether a pull gets only the attachment that is the same for all workers but the first. If
+// the pulls accept read-only memory (Lend), one copy serves all trainers, and stays in the CPU cache while it is sent.
 func (r *Range) sharesResponse(p *Pull) bool {
 	state := stateOf(r.parameters)
 	_, packed := state.(PackedState)
@@ -61,6 +68,7 @@ func (r *Range) mustWait(round param.Round) bool {
 // Errors in responses: Stale for an older term or a version that is gone; Invalid
 // for malformed columns or a version that the worker cannot need yet.
 func (r *Range) Pull(p Pull, ticket PullTicket) (answers []PullResponse) {
+	// A term that is newer than the range's fences the worker's former trainer, whose held pulls are rejected here.
 	answers, err := r.workers.admit(p.Worker, p.Term)
 	if err == nil && !p.Checked {
 		err = r.spec.checkOffsets(p.Worker, p.Offsets)
@@ -120,9 +128,10 @@ func (r *Range) respond(p *Pull, ticket PullTicket) PullResponse {
 	return PullResponse{Ticket: ticket, Values: r.read(p)}
 }
 
-// read returns a copy of the values that a pull asks for: the current ones or, in BSP, those of the previous version. A
-// PackedState or ChunkedSolver builds the whole response itself. Otherwise it is the pulled slots of the columns,
-// followed by the attachment, if any.
+// read returns a copy of the values that a pull asks for: the current ones or, in BSP, those of the previous version.
+// A PackedState, whose columns vary in length, builds the whole response itself, and so does a ChunkedSolver, for
+// which a single offset names a chunk of its parameters. Otherwise it is the pulled slots of the columns, followed by
+// the attachment, if any.
 func (r *Range) read(p *Pull) []float32 {
 	before := r.round != nil && p.Round < param.Round(r.version)
 	if state, ok := stateOf(r.parameters).(PackedState); ok {

@@ -9,6 +9,11 @@ import (
 // duplicate, checks it and accepts it. In synchronous rounds (BSP) the roundCollector sums the contributions, and the
 // last one of a round makes the next version. A team is a run of workers whose trainer has summed their contributions
 // to a full-batch method, and pushes them as one.
+//
+// In BSP r.round is set, and r.round.teams too under a full-batch method. In the stale synchronous (SSP) and
+// asynchronous (ASP) modes, r.async is set instead, and the version is the round of the slowest worker. r.next(w) is
+// the first round to which the range has no contribution of worker w. A relay round of a full-batch method follows a
+// pass, and only worker 0 contributes to it. A tally is a number of rows with the sum of their losses.
 
 // Push takes a contribution. A second contribution of the same worker and round is acknowledged and changes nothing,
 // whatever its content: the first may have been applied, and a worker recomputes the same bits. When the contribution
@@ -124,6 +129,7 @@ func (r *Range) check(p *Push) error {
 				"worker %d: %d values for %d parameters are not a valid contribution to round %d",
 				p.Worker, len(p.Change), len(p.Offsets), p.Round)
 		}
+		// Only the leading float32s are checked for NaN. The rest are the halves of float64s, with arbitrary bits.
 		values = state.Floats(p)
 	} else if err := r.spec.checkValues(p); err != nil {
 		return err
@@ -139,7 +145,8 @@ func (r *Range) check(p *Push) error {
 	return nil
 }
 
-// finite reports whether a contribution has no NaN or Inf. It must be the last check, since it may begin the sum.
+// finite reports whether a contribution has no NaN or Inf. It must be the last check: if the contribution is the next
+// one in worker order, a dense store may begin the round's sum with it, to save a pass over memory.
 func (r *Range) finite(p *Push, values []float32) bool {
 	if t, ok := r.parameters.(*denseParameters); ok && r.round.next == int(p.Worker) {
 		return t.finite(p)
@@ -173,6 +180,7 @@ func (r *Range) apply() {
 	round.Number = r.applied
 	round.Turn = r.applied
 	round.Seen = r.total.Rows + r.round.tally.Rows
+	// A full-batch method's progress before and after the round tells whether its step was accepted, for display.
 	before := r.progress.current(r.solver(), r.round.tally.Rows)
 	r.round.parameters.apply(round, r.spec.penalized())
 	r.round.hasPrevious = true

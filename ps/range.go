@@ -4,6 +4,10 @@ import (
 	"parley/internal/param"
 )
 
+// This file has Range, the state machine of a parameter server, with its fencing and its accessors. BSP stands for
+// synchronous rounds, and SSP and ASP for the stale synchronous and asynchronous modes, which apply each contribution
+// on arrival. A key is one parameter, and the span is the keys of the range.
+
 // LossTally is a number of training rows and the sum of their losses. A range keeps a running one, in which each
 // contribution counts exactly once, and the coordinator derives the loss of each epoch from it.
 type LossTally struct {
@@ -71,7 +75,8 @@ func (r *Range) L2() float64 {
 // Total returns the sums over all rounds applied.
 func (r *Range) Total() LossTally { return r.total }
 
-// Missing returns the workers that have not yet contributed to the current round.
+// Missing returns the workers that have not yet contributed to the current round. In SSP and ASP these are the slowest
+// ones. A round that relays the sums of a full-batch method needs only worker 0.
 func (r *Range) Missing() []param.Worker {
 	if r.async != nil {
 		return r.async.slowest()
@@ -110,8 +115,9 @@ func (r *Range) next(w param.Worker) param.Round {
 	return param.Round(r.version)
 }
 
-// resumeRound returns the round at which a worker resumes under a new term. With a replica this is the round
-// in progress, because the replica lacks the contributions to it. Duplicates count once.
+// resumeRound returns the round at which a worker resumes under a new term. With a replica (updates.enabled) in BSP
+// this is the round in progress, even if the worker has contributed to it, because the replica gets only the sums of
+// complete rounds. Duplicates count once.
 func (r *Range) resumeRound(w param.Worker) param.Round {
 	if r.updates.enabled && r.round != nil {
 		return param.Round(r.version)

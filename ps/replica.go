@@ -11,8 +11,14 @@ import (
 // each version of its primary, and so has the same bits. Package psserver takes the updates from the primary with
 // DrainUpdates, and passes them to the replica's ApplyReplicated.
 //
-// In BSP an update is the sum of all workers' contributions to a round, as one Push. In SSP and ASP it is a single
-// contribution, and updates arrive in the order in which they were applied.
+// In synchronous rounds (BSP) an update is the sum of all workers' contributions to a round, as one Push. In the
+// asynchronous modes (SSP and ASP), where r.async is set, it is a single contribution, and updates arrive in the order
+// in which they were applied.
+//
+// A Push lists columns, each of Width parameters, and has Pushed() floats for each parameter. One that sums several
+// workers has the first one's term in Term, and the others' in Others. An update rule also needs to know how many
+// workers touched each column, so its updates carry these counts. A full-batch method, for which r.round.teams is set,
+// needs none.
 
 // updateLog records the updates of a primary range until its driver sends them to the replica.
 type updateLog struct {
@@ -102,6 +108,7 @@ func (r *Range) ApplyReplicated(p *Push) error {
 		p.Release()
 		return r.spec.errorf(param.Invalid, "invalid team of %d workers starting at worker %d", p.team().Size, p.Worker)
 	}
+	// An update is a duplicate if it is for a round before the first that the replica lacks of its worker.
 	if p.Round < r.next(p.Worker) {
 		p.Release()
 		return nil
@@ -146,6 +153,7 @@ func (r *Range) ApplyReplicated(p *Push) error {
 		}
 		r.round.parameters.resume(&PartialSum{Offsets: p.Offsets, Counts: counts, Values: p.Change[:pushed]}, nil)
 	}
+	// The store now has the sum, as if all workers had pushed to this range, so the round can be completed as usual.
 	r.workers.terms[0] = p.Term
 	copy(r.workers.terms[1:], p.Others)
 	r.round.tally = LossTally{p.Rows, p.Loss}

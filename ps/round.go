@@ -8,6 +8,13 @@ import (
 	"parley/ps/optim"
 )
 
+// This file sums the contributions to a synchronous round. Under an update rule, which is a mini-batch optimizer, the
+// store of the parameters does the additions, and this file only orders them.
+//
+// Under a full-batch method they are done here. A contribution then lists some parameters (keys) in Offsets. Its
+// Change has equally many float32s for each of them, which State.Floats returns, followed by float64 scalars such as
+// the loss. A PackedState has a layout of its own, and so adds two contributions itself.
+
 // roundCollector collects the contributions to one synchronous round of a Range, which passes each to accept once it
 // has checked it. It adds them in worker order. A contribution that arrives early waits for the workers before it, so
 // the sum has the same bits for any order of arrival.
@@ -42,7 +49,7 @@ func newRoundCollector(spec Spec) *roundCollector {
 		g.teams = param.NewTreeSum[*Push](spec.Workers)
 		g.unions = map[param.WorkerTeam]*keyUnion{}
 	}
-	if _, ok := spec.Method.(interface{ exact() }); ok { // it embeds ExactMethod
+	if _, ok := spec.Method.(interface{ exact() }); ok { // its sums are exact, so any neighbouring teams may join
 		g.teams = param.NewExactSum[*Push](spec.Workers)
 	}
 	return g
@@ -142,8 +149,9 @@ func (g *roundCollector) add(p *Push) {
 	g.tally.add(LossTally{p.Rows, p.Loss})
 }
 
-// roundInfo describes the round for the update rule. Workers without rows count in the mean of the steps, so that steps
-// times workers equals the rows. An empty round counts as one row, so that its mean gradient is 0.
+// roundInfo describes the round for the update rule. Steps is the mean number of rows of a worker, which takes one
+// local step for each. Workers without rows count in that mean, so that steps times workers equals the rows. An empty
+// round counts as one row, so that its mean gradient is 0.
 func (g *roundCollector) roundInfo() optim.RoundInfo {
 	return optim.RoundInfo{Rows: max(1, g.tally.Rows), Steps: float64(g.tally.Rows) / float64(len(g.waiting))}
 }

@@ -11,6 +11,10 @@ import (
 // implementation, and the simplest one, flatStore. A row is the floats (slots) of one column of parameters (keys): the
 // weights and the rule's accumulators. Columns are named by ascending offsets in the range, and values are slot-major,
 // with slot 0 of all keys first.
+//
+// The span is all keys of the range. An update rule is lazy if it leaves alone the keys that a round does not touch,
+// so that these need no memory. A Wide model has too many keys to allocate them all. A Snapshot has the slots (State)
+// of some columns (Offsets), or of all if Offsets is nil.
 
 // rowStore is a writable parameter store that knows nothing of rounds. Parameters that were never written
 // have their initial values.
@@ -32,7 +36,8 @@ const flatKeys = 1 << 22
 func (s Spec) flat() bool { return s.Span.Len() <= flatKeys && !s.Wide }
 
 // newRowStore returns a store with so many slots for each key of a range under a lazy rule. Unless the range is flat,
-// it has rows only for the columns that are written.
+// it has rows only for the columns that are written: in a keyStore if a column is one key, and otherwise in a
+// slabStore, which uses a keyStore as its index.
 func newRowStore(spec Spec, slots int) rowStore {
 	l := spec.layout()
 	var draw func(weights []float32, offset uint32)

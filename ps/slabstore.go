@@ -10,12 +10,22 @@ import (
 	"parley/internal/process/offheap"
 )
 
-// slabStore is a sparse row store for columns of several parameters, such as embeddings. A keyStore maps
-// each written column to a row number, and rows of equal size are allocated from slabs. So a column costs its
-// row, its number and two bits, and writes never move other rows. A row has its slots one after the other.
+// This file has the store in which a large range keeps the columns that training has written. A column is the width
+// neighbouring parameters of one feature, and an offset is its index in the range. Each parameter has several floats
+// (slots): its weight, and then the optimizer's accumulators. A row is all floats of one column. The arguments of read
+// and write are slot-major: slot 0 of all their columns comes first, then slot 1, and so on.
 //
-// It implements rowStore and frozenRows, where its methods are described, for large ranges under a lazy update rule.
-// Slabs are unmapped when they are collected, so methods that use rows end with runtime.KeepAlive.
+// The range reads for each pull, writes in each round, and drops columns that expire. For a checkpoint it calls
+// freeze, and another goroutine calls save and then thaw on the result.
+
+// slabStore is a sparse row store for columns of several parameters, such as embeddings. A keyStore, which is a sparse
+// array of floats, maps each written column to a row number, and rows of equal size are allocated from slabs. So a
+// column costs its row and its entry in that index, and writes never move other rows. A row has its slots one after
+// the other.
+//
+// It implements rowStore and frozenRows, where its methods are described, for large ranges whose update rule changes
+// only the columns that a round touches. Slabs are unmapped when they are collected, so methods that use rows end with
+// runtime.KeepAlive.
 type slabStore struct {
 	columnLayout
 	slots   int                                    // the number of floats for each parameter
@@ -119,6 +129,8 @@ func (t *slabStore) find(offsets []uint32) {
 // stay in the cache between the prefetch and their use.
 func (t *slabStore) batchColumns() int { return max(1, readKeys*2/t.stride) }
 
+// read fills dst with as many leading slots of some columns as fit. A column without a row reads row 0, and so has
+// zeros, apart from its initial weights.
 func (t *slabStore) read(dst []float32, offsets []uint32) {
 	w := t.width
 	m := len(offsets) * t.width

@@ -11,6 +11,12 @@ import (
 // This file takes snapshots of a Range and restores it from them. For a checkpoint, package psserver freezes the range
 // at a version, and another goroutine copies and writes the FrozenRange while rounds continue. After a failure, package
 // node/agent calls Restore, and ApplyDelta if the checkpoint is incremental.
+//
+// A column is the neighbouring parameters (keys) of one feature, and the span is all keys of the range. Each key has
+// several floats (slots). BSP stands for synchronous rounds. In the stale synchronous (SSP) and asynchronous (ASP)
+// modes, each contribution is applied on arrival, a worker's clock counts its contributions, and the version is the
+// smallest clock. Only sparseParameters, the store that updates just the columns that a round touches, can share its
+// memory with a FrozenRange or take deltas.
 
 // Snapshot is the state of a range at a version, as a checkpoint stores it. It has no contributions to the
 // next round, terms or held pulls.
@@ -30,10 +36,12 @@ type Snapshot struct {
 	Recent []uint32      // the counters of each key's recent touches (recentSlots), laid out as State
 	Window int64         // the rows of the contributions in the current window
 
-	// Seen is the state of an AdmissionPolicy, or nil. It has three equally long parts: some columns, the number of
-	// contributions to each, and the version that the last of these led to.
+	// Seen is the state of an AdmissionPolicy, which stores only frequent and recent columns, or nil. It has three
+	// equally long parts: some columns, the number of contributions to each, and the version that the last of these
+	// led to.
 	Seen []uint32
-	// L2Clock is the clock of optim.DeferredL2 at the version, and at the one before. It is 0 under other methods.
+	// L2Clock is the running total of an L2 penalty that is applied only when keys are read (optim.DeferredL2), at the
+	// version, and at the one before. It is 0 under other methods.
 	L2Clock [2]float64
 	// Progress is the JSON of a savedProgress, which is only for display, or nil.
 	Progress []byte
@@ -94,6 +102,7 @@ func (r *Range) Freeze(since param.Version) *FrozenRange {
 		r.SnapshotInto(&f.snapshot)
 		return f
 	}
+	// t.dirty has the columns written since the last full snapshot. A delta pays if they take under half of the range.
 	if since > 0 && since == r.lastFullSnapshot && t.dirty.worthDelta(t) {
 		r.saveCounters(&f.snapshot)
 		f.snapshot.Since = since
@@ -175,6 +184,7 @@ func (r *Range) ApplyDelta(s *Snapshot) error {
 
 // loadInto restores the State of a full-batch method from a snapshot that has passed validate.
 func (s *Snapshot) loadInto(state State, spec Spec) error {
+	// Only a state that allocates its parameters as it meets them can be restored from a part of them.
 	if _, sparse := state.(growingState); !sparse && s.Offsets != nil {
 		return s.mismatch(spec, "the state has only %d of the parameters", len(s.Offsets))
 	}
@@ -197,7 +207,7 @@ func (s *Snapshot) validate(spec Spec) error {
 	case len(s.Seen)%3 != 0 || len(s.Seen) > 0 && !spec.Admission.bounded() ||
 		!ascending(s.Seen[:len(s.Seen)/3], spec.Columns()):
 		return s.mismatch(spec, "its feature admission state does not match its columns")
-	case uint64(len(s.Tallies)) != uint64(s.Version)/uint64(spec.PerTally):
+	case uint64(len(s.Tallies)) != uint64(s.Version)/uint64(spec.PerTally): // an epoch has PerTally rounds
 		return s.mismatch(spec, "%d tallies, one every %d rounds", len(s.Tallies), spec.PerTally)
 	case !ascending(s.Offsets, spec.Columns()):
 		return s.mismatch(spec, "its columns are not ascending, or beyond %v", spec.Span)

@@ -8,6 +8,19 @@ import (
 	"parley/ps/optim"
 )
 
+// This file stores and updates the parameters of a sparse model in synchronous rounds.
+//
+// A column is the layout.width neighbouring parameters (keys) of one feature, and an offset is its index in the range.
+// A contribution touches the columns that it lists. The update rule is lazy: it leaves the other columns alone. It has
+// Slots() floats for each key, of which workers read the first Pulled(), and a contribution has Pushed().
+//
+// Two things change untouched columns all the same, so reads correct the stored values for them:
+//
+//   - A deferred L2 penalty (optim.DeferredL2). Its clock is the sum of the penalties of the rounds so far. Each key
+//     stores the clock of its last update, and CatchUp shrinks its weight by the difference. The clock restarts every
+//     optim.ClockRounds, since a float32 that only grew would become too coarse.
+//   - Expiry (admissionTracker), by which a column that was not touched for some rounds has its initial values again.
+
 // sparseParameters is the parameter store (roundParameters) of a Range whose synchronous rounds update only the touched
 // columns. The cost of a round depends on the size of its contributions, not on the number of columns.
 //
@@ -195,6 +208,7 @@ func (t *sparseParameters) apply(round optim.RoundInfo, penalized int) {
 			t.rowStore.write(p.offsets, t.after)
 			return
 		}
+		// Only columns that have been touched often enough are stored. Expired ones that do not qualify are dropped.
 		offsets, fresh, forgotten := t.admission.admit(p.offsets, p.counts, t.after)
 		t.rowStore.write(offsets, fresh)
 		t.rowStore.drop(forgotten)
@@ -311,7 +325,8 @@ func (t *sparseParameters) load(s *Snapshot) {
 	}
 }
 
-// freeze returns a copy that shares the rows, nil if they cannot be shared.
+// freeze returns a view for a checkpoint, which later rounds leave unchanged. It returns nil for a flat array, which
+// has to be copied instead.
 func (t *sparseParameters) freeze() frozenRows {
 	x, ok := t.rowStore.(interface{ freeze() frozenRows })
 	switch {
@@ -340,6 +355,8 @@ func (t *sparseParameters) readPrevious(dst []float32, offsets []uint32) {
 	}
 }
 
+// sum returns a copy of the round's sum so far, for a range that moves. The values have spare capacity for a count for
+// each column, which the update of a replica appends.
 func (t *sparseParameters) sum() PartialSum {
 	t.sumPending()
 	m := len(t.partial.offsets)

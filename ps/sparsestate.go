@@ -11,6 +11,11 @@ import (
 // This file lets a full-batch method store only the parameters (keys) that occur in the data. The method, such as
 // method/linear/quasinewton or method/gam, implements SparseSolver, and NewSparseState wraps that as the State that a
 // Range calls. A slot is one of the solver's vectors, and an attachment is its message to the workers.
+//
+// The span is all keys of the range, and messages list keys by their offsets in it. The embedded activeKeys translates
+// these to places, which are indexes among the n stored keys, and is extensible until the first pass has fixed that
+// set. Slot-major values have slot 0 of all their keys first, then slot 1, and so on. Workers pull the first Pulled()
+// of the method's Slots(). A word is a float32 that carries half the bits of a float64.
 
 // SparseSolver is the server half of a full-batch method that keeps some vectors for the parameters in use. Slot 0 is the
 // point that workers evaluate, and slot 1 the model. Some rounds are passes over the rows. In the others, worker 0 relays
@@ -116,6 +121,7 @@ func (t *solverState) admit(offsets []uint32) {
 	weights := t.state[:t.n]
 	keys, places := UnionKeys(t.keys, offsets)
 	t.allocate(keys)
+	// The warm-start weights move to their places in the larger set, as both the trial point and the model.
 	for i, at := range places[0] {
 		t.state[at] = weights[i]
 		t.state[t.n+int(at)] = weights[i]
@@ -152,6 +158,7 @@ func (t *solverState) Weights(dst []float32) []float32 {
 	return append(dst, t.expandToSpan(t.state[t.n:2*t.n])...)
 }
 
+// SetWeights and SetKeys set the weights of a warm start, of all keys or of some.
 func (t *solverState) SetWeights(w []float32) { t.start(nil, w) }
 
 func (t *solverState) SetKeys(offsets []uint32, w []float32) {
@@ -169,6 +176,7 @@ func (t *solverState) start(keys []uint32, w []float32) {
 
 func (t *solverState) Stored() []uint32 { return t.keys }
 
+// ReadWeights copies the model's weights at ascending offsets to dst. It skips the keys that are not stored.
 func (t *solverState) ReadWeights(dst []float32, offsets []uint32) {
 	weights := t.state[t.n : 2*t.n]
 	at := 0
@@ -241,12 +249,14 @@ func (t *solverState) Accepts(p *Push) bool {
 	return t.extensible || t.contains(p.Offsets)
 }
 
+// Floats returns the part of a contribution that belongs to its keys, without the scalars.
 func (t *solverState) Floats(p *Push) []float32 {
 	return p.Change[:len(p.Offsets)*t.solver.Sums(p.Round).PerKey]
 }
 
 func (t *solverState) Bytes() int64 { return 4 * int64(len(t.state)+len(t.previous)) }
 
+// PendingKeyBytes returns the memory that the first pass will allocate for each pushed key, and 0 after that pass.
 func (t *solverState) PendingKeyBytes() int64 {
 	if !t.extensible {
 		return 0

@@ -10,6 +10,14 @@ import (
 
 // This file has Spec, the configuration of a range, and the checks that need nothing else. Package node/agent derives
 // the specs from a job's plan, and passes them to NewRange, Restore or Adopt.
+//
+// A key is the index of a parameter in the model. A column is the Width neighbouring keys of one feature, and an
+// offset counts from the start of the range. A range stores several floats (slots) for each key, such as its weight
+// and the optimizer's accumulators.
+//
+// A range's method is either a full-batch method or an update rule, which is a mini-batch optimizer. A rule is lazy if
+// it leaves alone the keys that a round does not touch. It is local if workers push the changes that their own steps
+// made, and not gradients.
 
 // ConsistencyMode says how stale the parameters may be that a worker computes with.
 type ConsistencyMode int
@@ -81,7 +89,8 @@ func (s Spec) Validate() error {
 	rule := s.rule()
 	fullBatch := s.FullBatch()
 	most := param.Key(MaxKeys)
-	// The methods sparse and packed mark the full-batch methods that embed SparseMethod and PackedMethod.
+	// The methods sparse and packed mark the full-batch methods that store only the keys in the data (SparseMethod),
+	// and those that lay out their columns themselves and so may have any width (PackedMethod).
 	if _, sparse := fullBatch.(interface{ sparse() }); s.Wide && (sparse || rule != nil && rule.Lazy() && !s.Dense) {
 		most = MaxWideKeys
 	}

@@ -12,6 +12,11 @@ import (
 // This file records how a full-batch method progresses, for progress bars and reports. At the end of each epoch, a
 // Range asks the method's State or Solver through the interfaces below, and keeps the answer as a Step. Servers send
 // the steps to the coordinator with their heartbeats.
+//
+// Such a method evaluates a trial point in a pass, and then accepts or rejects it. Its optim.Progress has the
+// Objective at the last accepted point, and a Measure that has to fall to a Threshold for convergence. A pass is
+// Auxiliary if it evaluates no trial point, but a Hessian product or a validation loss. A fold is a part of the rows
+// that cross-validation holds out.
 
 // ProgressReporter is a State or Solver that reports how far its method has come. rows are those of the current round.
 type ProgressReporter interface {
@@ -47,8 +52,8 @@ type Step struct {
 	Outcome param.Outcome `json:",omitzero"`
 }
 
-// Steps returns a Step for each of the Tallies, or none unless the state reports progress, a validation or an outcome.
-// The caller must not change them.
+// Steps returns a Step for each epoch that has ended, or none unless the state reports progress, a validation or an
+// outcome. The caller must not change them.
 func (r *Range) Steps() []Step { return r.progress.steps }
 
 // progressLog keeps the Steps of a range. Its methods take the solver of the range's full-batch method (Range.solver),
@@ -91,6 +96,7 @@ func (l *progressLog) recordEpoch(solver any, epochs int, rows int64, before *op
 		Weight:   before.Weight,
 		Done:     now.Done,
 	}
+	// A method without a measure of its own is judged by the decrease of its objective.
 	if now.Measure == 0 && before.Objective != 0 {
 		now.Measure = before.Objective - now.Objective
 	}

@@ -12,6 +12,11 @@ import (
 // This file reads and sets the weights of a Range in time and memory proportional to the columns in use, which a model
 // with billions of possible columns needs. Package psserver reads them for evaluation and for saving the model, and
 // node/agent sets them for a warm start. A column is named by its offset in the range.
+//
+// A column is the Width neighbouring parameters (keys) of one feature. Beside its weight, a key has further floats
+// (slots) for the optimizer. Under an update rule these are in a rowStore, where a row is the floats of one column. A
+// full-batch method has its own state, which is a SparseState if it holds only the keys in the data. A Wide range has
+// too many keys to allocate them all, and Spec.Initial, unless nil, draws the random initial weights.
 
 // Stored returns the ascending offsets of the columns for which the range stores values. If the range is Wide or its
 // weights start at 0, Values returns 0 for all other columns.
@@ -73,6 +78,7 @@ func (r *Range) SetColumns(offsets []uint32, weights []float32) error {
 		return nil
 	}
 	slots := r.spec.Slots()
+	// In the asynchronous modes, each key also has counters of its recent updates.
 	if r.async != nil {
 		slots += recentSlots
 	}
@@ -89,7 +95,7 @@ func (r *Range) SetColumns(offsets []uint32, weights []float32) error {
 
 // checkInitial checks that n initial weights can be set.
 func (r *Range) checkInitial(w []float32, n int) error {
-	_, anyValue := r.spec.Method.(optim.MeanChange) // its values may be infinite
+	_, anyValue := r.spec.Method.(optim.MeanChange) // this rule is for values such as masks, which may be infinite
 	switch {
 	case r.applied > 0 || len(r.Missing()) < r.spec.Workers:
 		return r.spec.errorf(param.Invalid,

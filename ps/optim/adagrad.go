@@ -9,6 +9,14 @@ import (
 // This file has three forms of AdaGrad, which implement Rule and which New chooses among. With adagrad and
 // dampedAdaGrad, a worker takes a step for each row on its own copy of the state, and the server combines the workers'
 // changes. With gradientAdaGrad, workers push gradients and the server takes the step.
+//
+// A key is one parameter, and a state has slot 0 of its n keys first, then slot 1. Workers read Pulled() of the
+// Slots(), and push Pushed() floats for each key. A lazy rule leaves alone the keys that a round does not touch.
+//
+// In a step, index and values are the nonzeros of a row, and gradient is the derivative of its loss with respect to
+// the margin. The server calls Combine once a round, to compute the state dst from src. change is the sum of the
+// workers' pushes, touched[i] is the number of workers that touched key i, and the first penalized keys are
+// regularized.
 
 // adagrad is AdaGrad with diagonal accumulators that start at 0 (Duchi, Hazan,
 // Singer, JMLR 2011): slot 0 is the weight, slot 1 the sum of squared gradients
@@ -38,13 +46,18 @@ func (r adagrad) StepRows(state []float32, n int, index []uint32, values, gradie
 	linalg.ScatterRowsAdaGrad(state[:n], state[n:2*n], index, values, gradients, float32(r.rate), float32(r.epsilon))
 }
 
-// StepFactors is Step with the derivatives of linalg.FactorsAdaGrad.
+// StepFactors is Step for a factorization machine. sums[k] is the row's sum of x_j times factor k of column j.
 func (r adagrad) StepFactors(state []float32, n int, index []uint32, values, sums []float32, gradient float32) {
 	linalg.FactorsAdaGrad(state[:n], state[n:2*n], index, values, sums, gradient, float32(r.rate), float32(r.epsilon))
 }
 
 // Combine moves each weight by the mean change of the workers that touched it, adds up their changes of its
 // accumulator, and then shrinks the regularized weights.
+//
+// The shrinking is an implicit step on the L2 penalty, at the key's own learning rate. It divides a weight by 1 +
+// Steps·p.rate·f²·p.shares[m]/(√a + epsilon). Steps is the mean rows of a worker, p.rate the learning rate times the
+// L2 strength, and f the key's penalty factor. p.shares corrects for taking the mean over the m workers that touched
+// the key.
 func (r adagrad) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	n := len(touched)
 	linalg.AddMean(dst[:n], src[:n], change[:n], touched)
@@ -97,6 +110,8 @@ func (gradientAdaGrad) Slots() int { return 2 }
 // epsilon).
 func (r gradientAdaGrad) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	n := len(touched)
+	// update applies the schedule, weight decay and clipping, and calls the kernel for spans of keys. s.mean turns
+	// their summed gradients, s.sums, into g.
 	r.update(dst, src, change, round, penalized, func(s keySpan) {
 		linalg.AdaGrad(s.twoSlots(dst, dst, n), s.twoSlots(s.weights, src, n), s.sums, touched[s.lo:s.hi],
 			linalg.AdaGradStep{GradientScale: s.mean, Rate: float32(s.rate), Epsilon: float32(r.epsilon)})

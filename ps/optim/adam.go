@@ -3,9 +3,9 @@ package optim
 import "parley/internal/linalg"
 
 // adam is the Rule for Adam (Kingma, Ba, ICLR 2015), as PyTorch has it. Workers push sums of gradients, and the server
-// calls Combine once a round. Of a parameter's slots, 0 is the weight w, 1 the first moment m, and 2 the second moment
-// v. As in PyTorch's SparseAdam, the moments of a parameter decay only in the rounds that touch it, while the step t of
-// the bias correction counts all rounds.
+// calls Combine once a round. Of a parameter's three floats (slots), 0 is the weight w, 1 the first moment m, and 2
+// the second moment v. As in PyTorch's SparseAdam, the moments of a parameter decay only in the rounds that touch it,
+// while the step t of the bias correction counts all rounds.
 type adam struct {
 	gradientRule         // the learning rate, its schedule and the penalties
 	beta1        float64 // the decay rate β1 of the first moment
@@ -20,6 +20,12 @@ func (adam) Slots() int { return 3 }
 //	m = β1·m + (1-β1)·g
 //	v = β2·v + (1-β2)·g²
 //	w -= rate · m/(1-β1^t) / (√(v/(1-β2^t)) + epsilon)
+//
+// src is the state before the round and dst that after it, each with one slot of all n parameters after the other.
+// change has the summed gradients, touched[i] is the number of workers that pushed one for parameter i, and the first
+// penalized parameters are regularized. The embedded rule's update applies the schedule, weight decay and clipping,
+// and calls the kernel for spans s of parameters. s.mean turns their sums into g, which includes the gradient of the
+// L2 penalty. round.Number counts from 0, so t is one more.
 func (r adam) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	n := len(touched)
 	r.update(dst, src, change, round, penalized, func(s keySpan) {

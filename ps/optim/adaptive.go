@@ -8,6 +8,13 @@ import (
 	"parley/internal/linalg"
 )
 
+// This file has the update rule with which linear models and factorization machines train on sparse mini-batches.
+//
+// A key is one parameter. Its state is a weight and an accumulator a_j of squared gradients, and a state of n keys has
+// all weights first, and then all accumulators. A worker's batch (block) numbers its own columns from 0. Row i has the
+// nonzeros offsets[i] to offsets[i+1]-1 of index, their columns, and of values, the x_j. In a linear model a column is
+// one key, and a row's margin is the sum of its x_j times their weights.
+
 // normalizedAdaGrad is AdaGrad for sparse rows, with a learning rate that needs no tuning: the same rate suits any
 // number of features per row, any feature scales and any number of epochs. It differs from adagrad in four ways.
 //
@@ -54,9 +61,9 @@ type learnScratch struct {
 
 var learnScratches = sync.Pool{New: func() any { return new(learnScratch) }}
 
-// LearnRows takes one step for each row of a block, whose nonzeros are given as in batch.Block. state has the weights
-// and accumulators of the block's keys, and is overwritten with their changes. gradient returns the derivative of row
-// i's loss at a margin. typical is a typical squared derivative, from which new accumulators are initialized.
+// LearnRows takes one step for each row of a block, in the given round. state has the weights and accumulators of the
+// block's keys, and is overwritten with their changes. gradient returns the derivative of row i's loss at a margin.
+// typical is a typical squared derivative, from which new accumulators are initialized.
 func (r normalizedAdaGrad) LearnRows(state []float32, offsets, index []uint32, values []float32, round int64,
 	typical float64, gradient func(i int, margin float64) float32) {
 	rows := len(offsets) - 1
@@ -69,6 +76,7 @@ func (r normalizedAdaGrad) LearnRows(state []float32, offsets, index []uint32, v
 	s.counts = slices.Grow(s.counts[:0], n)[:n]
 	s.largest = slices.Grow(s.largest[:0], n)[:n]
 	rare := s.findRare(offsets, index, values)
+	// This raises each key's largest to the bits of its greatest |x_j|, and leaves rareKey as it is.
 	linalg.MaxMagnitudes(s.largest, index, values)
 	if r.sparseStream {
 		s.raiseSmallScales(values, rows)
@@ -186,9 +194,9 @@ func (s *learnScratch) findRare(offsets, index []uint32, values []float32) (squa
 // smaller. It takes dozens of rows to estimate an interaction, so factors that follow the first few rows overfit.
 const factorWarmup = 100
 
-// BeginFactors is LearnRows for a factorization machine, and returns the step for row i. A column has a weight and rank
-// factors. The last nonzero of a row is the bias; sums are linalg.FactorSums over the others. The scale s_j affects
-// only the initial accumulators.
+// BeginFactors is LearnRows for a factorization machine, and returns the step for row i. A column has a weight and
+// rank factors. The last nonzero of a row is the bias; sums[k] is the sum over the others of x_j times factor k of
+// column j. The scale s_j affects only the initial accumulators.
 func (r normalizedAdaGrad) BeginFactors(state []float32, n, rank int, offsets, index []uint32, values []float32,
 	round int64, typical float64) (step func(i int, sums []float32, gradient float32)) {
 	rows := len(offsets) - 1
@@ -213,6 +221,11 @@ func (r normalizedAdaGrad) BeginFactors(state []float32, n, rank int, offsets, i
 
 // Combine moves weights and accumulators by the mean change of the workers that touched them. It then shrinks the
 // regularized weights, with the learning rate at the middle of the round.
+//
+// src is the state before the round, change the sum of the workers' changes, and touched[i] the number of workers that
+// touched key i. The first penalized keys are divided by 1 + amount·f²·p.shares[m]/√a_j, an implicit step on the L2
+// penalty. Steps is the mean rows of a worker, p.rate the learning rate times the L2 strength, and f the key's penalty
+// factor. p.shares corrects for taking the mean over m workers.
 func (r normalizedAdaGrad) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	n := len(touched)
 	linalg.AddMean(dst[:n], src[:n], change[:n], touched)

@@ -6,6 +6,15 @@ import (
 	"parley/internal/linalg"
 )
 
+// This file lets a sparse model have an L2 penalty without updating all its parameters (keys) in every round. Each key
+// has several floats (slots): its weight, and then the rule's accumulators. A state has slot 0 of all its keys first,
+// then slot 1, and so on. A key's L2 strength is multiplied by the square of its factor in PenaltyFactors.
+//
+// There are two families of rules. Under a local rule (sgd, cooledSGD, adagrad, dampedAdaGrad, normalizedAdaGrad),
+// workers take a step for each row, and the server then applies the penalty as an l2Step. Under a gradientRule (the
+// others), the server takes one step a round. serverMomentum and endless wrap another rule. RoundInfo.Number and Turn
+// both count the rounds from 0, and atRound and decay give a rule's decayed learning rate.
+
 // DeferredL2 makes a rule with an L2 penalty lazy. In a round that does not touch a key, the penalty only
 // multiplies its weight by about 1 - amount/√a, where a is the key's accumulator, or 1 if the rule has none. The
 // accumulator stays as it is, so all such rounds together multiply it by
@@ -72,6 +81,7 @@ func idleStepOf(rule Rule) idleStep {
 	case dampedAdaGrad:
 		amount := func(n RoundInfo) float64 { return r.atRound(n.Turn).penalty.untouched(n) }
 		return idleStep{amount: amount, weights: 1, accumulator: 1, epsilon: r.epsilon}
+	// This rule stores its accumulators divided by accumulatorUnitRoot², and uses the rate at the middle of the round.
 	case normalizedAdaGrad:
 		amount := func(n RoundInfo) float64 {
 			return r.penalty.untouched(n) / accumulatorUnitRoot * r.decay(float64(n.Turn)+0.5)
@@ -103,10 +113,13 @@ func idleStepOf(rule Rule) idleStep {
 }
 
 // untouched returns how much a round penalizes a key that it does not touch: the amount in the formula of DeferredL2.
+// Steps is the mean rows of a worker, and shares[0] the number of workers, so it is the round's rows times p.rate,
+// which is the learning rate times the L2 strength.
 func (p l2Step) untouched(round RoundInfo) float64 {
 	return float64(float64(round.Steps*p.rate) * p.shares[0])
 }
 
+// untouched is the amount of a gradient rule: the round's learning rate times the L2 strength.
 func (g gradientRule) untouched(round RoundInfo) float64 {
 	return float64(float64(g.rate*g.schedule.At(round.Number)) * g.l2)
 }
@@ -117,12 +130,13 @@ func (r DeferredL2) Slots() int { return r.Rule.Slots() + 1 }
 // Lazy implements Rule.
 func (DeferredL2) Lazy() bool { return true }
 
-// Tick returns the clock after a round.
+// Tick returns the clock after a round. It is capped so that it stays finite as a float32.
 func (r DeferredL2) Tick(clock float64, round RoundInfo) float64 {
 	return min(clock+float64(r.idle.amount(round)), MaxSetting)
 }
 
-// Combine implements Rule. src must have been caught up, and round.Clock is the result of Tick.
+// Combine applies the wrapped rule to the keys that a round has touched, and sets the clocks of the first penalized of
+// them, which are the regularized ones. src must have been caught up, and round.Clock is the result of Tick.
 func (r DeferredL2) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	own := len(touched) * r.Rule.Slots()
 	r.Rule.Combine(dst[:own], src[:own], change, touched, round, penalized)

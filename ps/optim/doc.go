@@ -43,8 +43,8 @@
 //
 //	w = v / (1 + f(m) · N · eta · l2)
 //
-// N = W · steps is the number of rows of the round. eta is the learning rate of the key: rate for
-// sgd, and rate/√a for adagrad.
+// N is the number of rows of the round, and v the weight after the mean above. eta is the learning rate of the key:
+// rate for sgd, and rate/√a for adagrad.
 //
 // f(m) makes up for the mean. A key that every row touches moves by the sum of the
 // gradients divided by W. A rare key, which one worker meets now and then, moves by the

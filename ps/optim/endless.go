@@ -7,8 +7,10 @@ import (
 	"parley/internal/linalg"
 )
 
-// The model of a stream averages each weight over about the last 1/averagedShare of the rows seen, counting at most
-// historyRows. AdaGrad's accumulators decay over about accumulatedRows rows, so that the steps do not shrink for ever.
+// This file adapts an update rule to stream jobs. A key is one parameter, with several floats (slots), of which
+// workers read the first Pulled(). A state has slot 0 of all its keys first, then slot 1, and so on. A rule is lazy if
+// it leaves alone the keys that a round does not touch.
+
 const (
 	// The model of a stream averages each weight over about the last 1/averagedShare of the rows seen. A longer average
 	// has less noise, but lags further behind the rule's weights.
@@ -61,6 +63,9 @@ var distanceBuffers = sync.Pool{New: func() any { return new([]float32) }}
 // Combine turns the distances into weights, lets the wrapped rule update these, moves the averages, and turns the
 // weights back into distances. If the rule is lazy, an untouched key gets its old distance back, without rounding
 // errors.
+//
+// The server calls it once a round, to compute the state dst from src. touched[i] is the number of workers that
+// touched key i. round.Rows are the rows of this round, and round.Seen those of all rounds so far.
 func (r endless) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	n := len(touched)
 	rows := float32(round.Rows)

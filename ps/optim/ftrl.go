@@ -2,11 +2,10 @@ package optim
 
 import "parley/internal/linalg"
 
-// ftrl is FTRL-Proximal with rates per coordinate (McMahan et al., KDD 2013,
-// algorithm 1), a round's mean gradient in place of a row's: slot 0 is the weight,
-// slot 1 z, slot 2 the sum of squared gradients n. The weight follows from z and
-// n; it is kept so that a pull need not compute it. A state starts at zeros, or with
-// weights alone: z = -w·β/α then centers the first proximal term on them.
+// ftrl is FTRL-Proximal with rates per coordinate (McMahan et al., KDD 2013, algorithm 1), a round's mean gradient in
+// place of a row's. A parameter has three floats (slots): slot 0 is the weight, slot 1 z, slot 2 the sum of squared
+// gradients n. The weight follows from z and n; it is kept so that a pull need not compute it. A state starts at
+// zeros, or with weights alone: z = -w·β/α then centers the first proximal term on them.
 //
 // Its penalties are the paper's: λ1 and λ2 apply to the sum of all gradients so far, not to their mean, so a longer run
 // has a weaker penalty.
@@ -30,6 +29,11 @@ func (ftrl) Lazy() bool { return true }
 //	z += g - σ·w
 //	n += g²
 //	w = -(z - sign(z)·λ1) / ((β+√n)/α + λ2)   where |z| > λ1, and 0 elsewhere
+//
+// src is the state before the round and dst that after it, each with one slot of all parameters (keys) after the
+// other. change has the summed gradients, and touched[i] is the number of workers that pushed one for key i. Only the
+// first penalized keys have penalties, with λ1 multiplied by the key's factor in round.Factors, and λ2 by its square.
+// The variable n below is the number of keys, and not the n of the formula.
 func (r ftrl) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	if round.Rows <= 0 {
 		copy(dst, src)

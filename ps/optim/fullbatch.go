@@ -9,6 +9,10 @@ import (
 // This file has the interface between a range (ps.OptimizerMethod) and a full-batch optimizer, such as
 // method/linear/newton, and helpers for the optimizers. A key is one parameter, and a slot is one vector with a float
 // for each key of the range.
+//
+// A trial point is the weights at which the workers evaluate the model next, and which the optimizer then accepts or
+// rejects. A task is what they sum over their rows, such as the gradient there. Slot-major values have the first float
+// of all keys first, then the second, and so on. A fold is a part of the rows that cross-validation holds out.
 
 // FullBatchOptimizer is an optimizer that uses all rows in each step, such as Newton's method. Its
 // rounds come in pairs. In the first, each worker pulls the leading slots and pushes what Task asks for.
@@ -27,8 +31,8 @@ type FullBatchOptimizer interface {
 	Memory() record.Fields
 	// Task says what workers compute in the next pass.
 	Task() param.FullBatchTask
-	// Part is the fold that the task holds out, or that ValidationLoss is for. Folds count from 1, and 0 is none.
-	// It may carry a stage (param.WithStage).
+	// Part is the fold that the task holds out, or that ValidationLoss is for. Folds count from 1, and 0 is none. Its
+	// higher bits may carry the stage of a loss's smoothing (param.WithStage).
 	Part() int
 	// Penalty returns the current L2 regularization strength.
 	Penalty() float64
@@ -45,7 +49,8 @@ type FullBatchOptimizer interface {
 	Move(totals []float64)
 }
 
-// FoldGatherer is a FullBatchOptimizer that has the task param.FoldHessians.
+// FoldGatherer is a FullBatchOptimizer that has the task param.FoldHessians, which trains the models of several folds
+// in one pass.
 type FoldGatherer interface {
 	// GatherFolds is Gather for that task, with all of its scalars.
 	GatherFolds(sums []float32, scalars []float64)
@@ -82,7 +87,8 @@ const LeafKeys = 16
 // keys is enough work to outweigh the cost of a task.
 func ParallelSpans(n int, part func(lo, hi int)) { parallel.Spans(n, 1<<13, 2*n, part) }
 
-// MeanGradient sets dst to sums·scale. Unless x is nil, it adds l2·x for the regularized keys.
+// MeanGradient sets dst to sums·scale. Unless x is nil, it adds l2·f²·x for the regularized keys, where f is a key's
+// penalty factor.
 func (v *Vectors) MeanGradient(dst, sums []float32, scale float64, x []float32, l2 float64) {
 	penalized := min(v.Penalized, len(x))
 	factors := v.Factors

@@ -8,6 +8,11 @@ import (
 	"parley/internal/linalg/parallel"
 )
 
+// This file has the server's side of the update rules that work on gradients. Each parameter has several floats
+// (slots): its weight, and then the rule's accumulators. A state has slot 0 of all n parameters first, then slot 1,
+// and so on. Workers pull only the weight and push one float, and never call the Step methods, which are for rules
+// with local steps. A lazy rule leaves alone the parameters that a round does not touch.
+
 // gradientRule is the common part of the rules whose workers take no steps, but push the sum of their rows' gradients
 // at the pulled weights. Rules such as adam and momentum embed it, and their Combine, which the server calls once a
 // round, passes its own kernel to update. A key is one parameter.
@@ -39,6 +44,11 @@ const noSteps = "optim: Step called on a rule without local steps"
 
 // update implements Combine. It calls the kernel with spans of keys that share their regularization. A round without
 // rows changes nothing.
+//
+// src is the state before the round, and dst gets that after it. change has the gradients, summed over round.Rows
+// rows. The first penalized keys are regularized, each with the L2 strength times the square of its element of
+// round.Factors, if there are any. A kernel forms the gradient sum·mean.Scale + mean.L2·w, and skips the keys that no
+// worker touched unless mean.L2 or mean.All is set.
 func (g gradientRule) update(dst, src, change []float32, round RoundInfo, penalized int, kernel func(s keySpan)) {
 	if round.Rows <= 0 {
 		copy(dst, src)

@@ -4,6 +4,10 @@ import "parley/internal/param"
 
 // This file has Rule, the interface of mini-batch update rules, and New, with which package method creates the rule of
 // a job. Models call a rule's steps on trainers, and package ps calls its Combine on servers. A key is one parameter.
+//
+// A worker touches the keys that its batch uses. A row's margin is the model's output before the loss, and index and
+// values are its nonzeros. A column is the neighbouring keys of one feature. SSP and ASP are the stale synchronous and
+// asynchronous modes.
 
 // Rule is an update rule. It works on a state with some numbers (slots) for each key, of
 // which slot 0 is the weight. The state has all keys of slot 0 first, then all keys of
@@ -47,7 +51,7 @@ type RoundInfo struct {
 	Rows   int64   // the number of rows that a sum of gradients is divided by
 	Seen   int64   // the rows of all rounds so far, including this one; 0 in SSP and ASP
 	Steps  float64 // the mean number of rows of a worker, counting those without rows too
-	Clock  float64 // the clock of DeferredL2 after the round; 0 under other rules
+	Clock  float64 // the running total of DeferredL2's penalty after the round; 0 under other rules
 
 	Factors PenaltyFactors // the penalty factors of the keys that Combine is given
 }
@@ -96,7 +100,9 @@ func New(s Settings) (Rule, error) {
 }
 
 // l2Step is the server's implicit step on the L2 penalty l2/2·w², under a rule with local steps. A weight that m of W
-// workers have touched is divided by 1 + RoundInfo.Steps·rate·shares[m]. The package comment derives the function f.
+// workers have touched is divided by 1 + RoundInfo.Steps·rate·shares[m]. The shares make up for averaging the changes
+// of m workers, which moves a rare key further for each row than a frequent one. They are W·f(m), with f(0) = 1 and
+// otherwise f(m) = (1 + 1/W)/(1 + m), as the package comment derives.
 type l2Step struct {
 	rate   float64   // the rule's learning rate times l2; 0 without a penalty
 	shares []float64 // W·f(m), by m; only the element 1 if Settings.Workers is 0

@@ -5,6 +5,9 @@ import "parley/internal/param"
 // Progress is how far a full-batch method has come. The method reports it to its range, which turns it into a ps.Step
 // for each epoch. It is only for display, and never affects training. Snapshots store it as JSON, under the names of
 // its fields.
+//
+// Such a method evaluates a trial point, a candidate for the weights, in a pass over the rows. It accepts the point as
+// its new model, or rejects it and tries another.
 type Progress struct {
 	// Objective is that of the accepted point, in the method's own units. It changes when a point is accepted.
 	Objective float64
@@ -22,8 +25,8 @@ type Progress struct {
 	Done float64
 }
 
-// Auxiliary reports whether a task computes a Hessian product or a validation loss, instead of evaluating a trial
-// point.
+// Auxiliary reports whether a task, which is what the workers are asked to sum in a pass, computes a Hessian product
+// or a validation loss, instead of evaluating a trial point.
 func Auxiliary(task param.FullBatchTask) bool {
 	return task == param.Product || task == param.ValidationLoss
 }

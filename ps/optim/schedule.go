@@ -7,18 +7,23 @@ import (
 )
 
 // Schedule is a learning rate schedule: the factor by which an update rule multiplies its learning rate in each round.
+// Package method fills it in from the job's optimizer settings, and the server's update rule calls At once a round.
 // The zero value keeps the learning rate constant.
 type Schedule struct {
-	// Kind is "constant", "cooldown", "cosine" or "step", and "" stands for "constant".
+	// Kind is "constant", "cooldown", "cosine" or "step", and "" stands for "constant". The job file's schema has only
+	// these, and At would treat any other as constant.
 	Kind string `json:"kind,omitempty"`
-	// Warmup is the number of rounds at the start in which the factor rises linearly to 1.
+	// Warmup is the number of rounds at the start in which the factor rises linearly to 1. A job gives it in epochs,
+	// which may be fractional.
 	Warmup float64 `json:"warmup,omitempty"`
-	// Rounds is the number of rounds in the run. Local rules whose rate decays use it too, whatever the Kind.
+	// Rounds is the number of rounds in the run. The forms of SGD and AdaGrad in which workers take their own steps do
+	// not follow the Kind, but those with a built-in decay read the length of the run here.
 	Rounds int64 `json:"rounds,omitempty"`
 	// Every is the number of rounds between two steps of "step", or the period of "cooldown", where 0 stands for
 	// Rounds.
 	Every int64 `json:"every,omitempty"`
-	// Factor multiplies the learning rate at each step of "step".
+	// Factor multiplies the learning rate at each step of "step", which needs it: with 0, learning would end at the
+	// first step.
 	Factor float64 `json:"factor,omitempty"`
 }
 
@@ -26,8 +31,11 @@ type Schedule struct {
 // After that it is, where t of the T rounds that follow the warm-up have passed:
 //
 //	cosine   (1 + cos(π·t/T)) / 2     (Loshchilov, Hutter, ICLR 2017, without restarts)
-//	cooldown 1.2, falling linearly to 0 in the last third of every period, so 1 on average
+//	cooldown 1.2, falling linearly to 0 in the last third of every period
 //	step     Factor ^ ⌊round/Every⌋
+//
+// The 1.2 makes the mean over a period 1. The periods of cooldown and the steps count from round 0, so a warm-up
+// replaces their first rounds, and cooldown then jumps from 1 to its own value.
 func (s Schedule) At(round int64) float64 {
 	if r := float64(round); r < s.Warmup {
 		return min(1, (r+1)/s.Warmup)

@@ -2,6 +2,11 @@ package optim
 
 import "math"
 
+// This file speeds up runs with many workers under a local rule. That is an update rule whose workers take steps on
+// their own copy of the parameters, after which the server moves each weight by the mean change of the workers that
+// touched it. A parameter has several floats (slots), the weight first, and a state has slot 0 of all parameters
+// first, then slot 1, and so on.
+
 // PlainMeanWorkers is the number of workers up to which the mean of their changes needs no momentum. So few learn
 // nearly as much from an epoch as one does (docs/adr/0002-local-steps.md). It is the 4 in the formula of
 // serverMomentum.
@@ -43,6 +48,9 @@ func (r serverMomentum) Slots() int { return r.Rule.Slots() + 1 }
 
 // Combine applies the local rule, and adds the momentum. d is the weight after the rule minus that before, so v gets
 // the one term in each of the two loops.
+//
+// The server calls it once a round, to compute the state dst from src. touched has the m of each parameter, and
+// round.Turn is the number of the round, from 0.
 func (r serverMomentum) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	n := len(touched)
 	own := n * r.Rule.Slots()

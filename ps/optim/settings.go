@@ -8,6 +8,9 @@ import (
 
 // Settings are the hyperparameters of an update rule. Package method fills them in from a job, and passes them to New,
 // which checks them. Default returns the defaults of a kind.
+//
+// Under a local rule, workers take a step for each row and push what changed. Under a gradient rule, they push the sum
+// of their rows' gradients, and the server takes one step a round. A key is one parameter.
 type Settings struct {
 	Kind string // the value of optimizer.kind: sgd, momentum, adagrad, adam or ftrl
 	// The objective is the mean loss plus L1·‖w‖₁ + L2/2·‖w‖². For ftrl they are the λ1 and λ2 of the paper. Only ftrl
@@ -33,7 +36,7 @@ type Settings struct {
 
 	// These are for gradient rules, whose workers push gradients.
 	Decay float64 // decoupled weight decay (Loshchilov, Hutter, ICLR 2019)
-	Clip  float64 // the largest norm of the mean gradient of the loss, or 0; Combine must then get all keys
+	Clip  float64 // the largest norm of the mean gradient of the loss, or 0; the rule must see all keys at once
 }
 
 // Default returns the settings of a kind that a job has where it does not say otherwise. They are the customary ones,

@@ -9,6 +9,14 @@ import (
 // This file has three forms of stochastic gradient descent, which implement Rule and which New chooses among. With sgd
 // and cooledSGD, a worker takes a step for each row on its own copy of the weights, and the server combines the
 // workers' changes. With gradientSGD, workers push gradients and the server takes the step.
+//
+// A key is one parameter. These rules store, pull and push a single float for each (Slots, Pulled, Pushed). A lazy
+// rule leaves alone the keys that a round does not touch.
+//
+// In a step, state has the worker's n weights, index and values are the nonzeros of a row, and gradient is the
+// derivative of its loss with respect to the margin. The server calls Combine once a round, to compute the weights dst
+// from src. change is the sum of the workers' pushes, touched[i] is the number of workers that touched key i, and the
+// first penalized keys are regularized.
 
 // sgd is stochastic gradient descent at a constant learning rate.
 type sgd struct {
@@ -33,12 +41,16 @@ func (r sgd) StepRows(state []float32, n int, index []uint32, values, gradients 
 }
 
 // StepFactors is Step for a factorization machine, whose column j also has the factors v_jk: v_jk -= rate * gradient *
-// x_j * (sum_k - v_jk * x_j).
+// x_j * (sum_k - v_jk * x_j), where sum_k is the row's sum of v_jk * x_j.
 func (r sgd) StepFactors(state []float32, n int, index []uint32, values, sums []float32, gradient float32) {
 	linalg.FactorsSGD(state[:n], index, values, sums, gradient, float32(r.rate))
 }
 
 // Combine moves each weight by the mean change of the workers that touched it, and then shrinks the regularized ones.
+//
+// The shrinking is an implicit step on the L2 penalty, which divides a weight by 1 + Steps·p.rate·f²·p.shares[m].
+// Steps is the mean rows of a worker, p.rate the learning rate times the L2 strength, and f the key's penalty factor.
+// p.shares corrects for taking the mean over the m workers that touched the key.
 func (r sgd) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	linalg.AddMean(dst, src, change, touched)
 	if p := r.penalty; p.rate > 0 {
@@ -55,7 +67,8 @@ type cooledSGD struct {
 	rounds int64 // the number of rounds in the run
 }
 
-// atRound returns the share of the changes that a round applies, and the rule whose penalty is reduced to match.
+// atRound returns the share of the changes that a round applies, and the rule whose penalty is reduced to match. The
+// cooldown schedule falls from 1.2 to 0 in the last third of the run, so the share is 1 until about 72% of the run.
 func (r cooledSGD) atRound(round int64) (share float64, rule sgd) {
 	share = min(1, Schedule{Kind: "cooldown", Rounds: r.rounds}.At(min(round, r.rounds-1)))
 	r.penalty.rate *= share
@@ -78,6 +91,8 @@ func (gradientSGD) Slots() int { return 1 }
 
 // Combine takes one step with the round's mean gradient g: w -= rate · g.
 func (r gradientSGD) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
+	// update applies the schedule, weight decay and clipping, and calls the kernel for spans of keys. s.mean turns
+	// their summed gradients, s.sums, into g.
 	r.update(dst, src, change, round, penalized, func(s keySpan) {
 		linalg.GradientDescent(dst[s.lo:s.hi], s.weights[s.lo:s.hi], s.sums, touched[s.lo:s.hi], s.mean, float32(s.rate))
 	})

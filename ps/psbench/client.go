@@ -22,6 +22,10 @@ import (
 
 // This file is a client process of the benchmark. It acts as the only worker of three jobs, "dense", "small" and
 // "sparse", each of which has one range on every server, and sends their requests through package psclient.
+//
+// A key is one parameter, and a request lists its keys in Offsets. Client and server cache the lists that they have
+// exchanged. The sparse phases repeat a few lists, those ending in -new send new lists of keys that the server has
+// (mixed), and sparse-insert sends mostly new keys (fresh). The phase "copy" is a raw transfer, for comparison.
 
 // Drive is the main function of a client process. It reads the names of phases from in, runs each, and writes its
 // measurement to out. It returns when in or ctx ends.
@@ -76,6 +80,8 @@ type benchClient struct {
 func (d *benchClient) prepare() {
 	d.dense = d.startWorkload("dense", firstKeys(denseKeys))
 	d.small = d.startWorkload("small", firstKeys(smallKeys))
+	// A sparse job has 2^Space keys, of which a request to all servers would list SparseKeys. Both are divided evenly
+	// among the servers.
 	d.sparse = d.startWorkload("sparse",
 		newKeyLists(d.setup.Index, d.setup.SparseKeys/len(d.setup.Servers), 1<<d.setup.Space/len(d.setup.Servers)))
 }
@@ -237,7 +243,7 @@ func (l *workload) run(duration time.Duration, n int, next func() *exchange.Requ
 		}
 	}
 	x.Seconds = time.Since(began).Seconds()
-	x.Bytes = 4 * x.Keys
+	x.Bytes = 4 * x.Keys // one float32 for each key
 	slices.Sort(took)
 	if len(took) > 0 {
 		x.P50 = took[len(took)/2]

@@ -17,6 +17,10 @@ import (
 
 // This file is the parent process of the benchmark. Run, which parley bench ps calls, starts the server and client
 // processes, tells the clients the name of each phase in turn, and adds up what they have measured.
+//
+// A phase is one timed measurement. The baseline, the phase "copy", is a raw transfer between the same processes, with
+// which pulls and pushes are compared. A key is one parameter, except in the fields keys and Keys that name TLS
+// credentials. A request lists its keys, and client and server cache these lists, so a repeated one is cheaper.
 
 // Config is the configuration of a benchmark run.
 type Config struct {

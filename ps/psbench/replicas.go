@@ -15,6 +15,10 @@ import (
 
 // This file makes a server process of the benchmark replicate its ranges, if Config.Replicas is 2. It does what a
 // node's agent does for a job, except that it transfers no initial state.
+//
+// BeginReplica makes a range record its updates, and returns a frozen copy of its state. AttachReplica starts sending
+// the updates, addressed to the replica's own id, id.Copy(view). This server has range o.Index of every job, and each
+// client process has one job of each of the jobShapes.
 
 // view is the view number of all replicas, which tells the successive replicas of a range apart. The benchmark never
 // replaces a replica, so it is constant.
@@ -28,6 +32,7 @@ func replicateAll(ctx context.Context, group *sync.WaitGroup, ranges *psserver.S
 	if err != nil {
 		return err
 	}
+	// A psclient takes an address for each range, but these clients send only to the replica of this server's range.
 	servers := make([]string, o.Servers)
 	servers[o.Index] = o.CopyAt
 	id := param.RangeID(o.Index)

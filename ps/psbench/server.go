@@ -19,6 +19,11 @@ import (
 
 // This file is a server process of the benchmark. It runs a real psserver.Server, with three jobs for each client. A
 // job has a single worker, so every push completes a round.
+//
+// The parent process sends a serverSetup as JSON, and gets the server's addresses back. A key is one parameter, and a
+// sparse job has 2^Space of them over all servers. Two things are called copies. With setup.Copies this process holds
+// the replicas of another server, and setup.CopyAt is the address of the process that holds its own. The listener from
+// listenCopy takes the raw transfer with which pulls and pushes are compared.
 
 const (
 	denseKeys = 1 << 18 // the keys in a range of a dense job: 1 MiB, so that copying values dominates a request
@@ -95,7 +100,8 @@ type jobShape struct {
 	l2   float64 // the L2 strength of its update rule
 }
 
-// createAll creates this server's range of every job, or its replica. The epochs are so long that none ever ends.
+// createAll creates this server's range of every job, or its replica. The epochs (PerTally rounds) are so long that
+// none ever ends, and the era is 0.
 func createAll(s *psserver.Server, o serverSetup) error {
 	for _, k := range jobShapes(o) {
 		rule, err := optim.New(optim.Settings{Kind: "sgd", Rate: 0.1, L2: k.l2})

@@ -15,6 +15,10 @@ import (
 	"parley/internal/process/panics"
 )
 
+// This file routes a job's pulls and pushes to the servers of their ranges. A link is the gRPC stream to one server,
+// with the requests that await its replies, and a frame is one message on it. A replica has an id of its own, whose
+// Original is the id of its range, so a client that sends to replicas is given their addresses as those of the ranges.
+
 // Config says where a job's ranges are.
 type Config struct {
 	Job     param.JobID // the job whose ranges the requests address
@@ -101,8 +105,9 @@ func (c *Client) Run(ctx context.Context) error {
 	return group.Wait()
 }
 
-// Send implements trainer.ServerClient. Requests may also address replicas, by their ids. A request that is
-// rejected with NotOwner is retried after a delay, or as soon as Route says where its range is.
+// Send queues requests without blocking, and reply later gets the response to each, on a goroutine of the client.
+// Requests may also address replicas, by their ids. A request that is rejected because the server does not have its
+// range (NotOwner) is retried after a delay, or as soon as Route says where its range is.
 func (c *Client) Send(ctx context.Context, requests []*exchange.Request, reply func(exchange.Reply)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -19,6 +19,11 @@ import (
 	"parley/internal/process/panics"
 )
 
+// This file keeps the gRPC stream to one server open, and handles the replies on it. A frame is one message, with one
+// or more requests or replies. A request lists the parameters that it is about, its key list. Both ends of a stream
+// cache these lists, so that a repeated one need not be sent. A large push may be sent ahead in pieces, which the
+// server keeps until the rest arrives. Received values are in pooled memory, whose Hold must be released.
+
 // serverLink is a Client's stream to one parameter server, with the pulls and pushes that await its responses. The
 // client adds requests with put. run keeps a stream open, on which a frameSender (sender.go) sends them, and delivers
 // the replies. A request stays pending until its reply, so it is sent again when the stream breaks, or when the server
@@ -27,7 +32,7 @@ type serverLink struct {
 	client  *Client            // its owner, for the configuration and the traffic counters
 	address string             // that of the server
 	cancel  context.CancelFunc // ends run; nil until that starts, and guarded by the client's lock
-	room    chan struct{}      // signaled when unacknowledged shrinks; capacity 1, since only the sender waits
+	room    chan struct{}      // wakes the sender, which waits while unacknowledged is too large; capacity 1
 	mu      struct {
 		sync.Mutex
 		lastID  uint64                     // the id of the latest request; ids rise in the order of put
@@ -254,7 +259,7 @@ func (l *serverLink) resolve(r *wire.Reply) *pendingRequest {
 		p.sendKeys = true
 		l.mu.queue.Put(r.ID)
 		return nil
-	case param.KindOf(r.Refused) == param.NotOwner:
+	case param.KindOf(r.Refused) == param.NotOwner: // the server does not have the range, or not yet
 		p.pause = min(max(2*p.pause, minRerouteDelay), maxRerouteDelay)
 		id := r.ID // the next reply is read into r
 		time.AfterFunc(p.pause, func() { l.resend(id, p) })

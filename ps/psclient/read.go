@@ -21,6 +21,9 @@ import (
 // This file reads weights from the servers outside of rounds, through their gRPC call Read. Trainers do so to evaluate
 // a model, and the node's agent to save it. All methods use a rangeReader, which retries while a server is unreachable
 // or a range is moving, and resumes where it stopped.
+//
+// A key is the index of a parameter in the model. A column is the neighbouring keys of one feature, and its offset is
+// its index in the range. A range of a very wide model stores only the columns that training has written.
 
 // Weights appends the weights of all keys to dst. It waits for servers that are not there and
 // ranges that are on their way, until ctx ends.
@@ -67,7 +70,8 @@ func (c *Client) Range(ctx context.Context, id param.RangeID, piece func([]float
 	return r.readAll(ctx)
 }
 
-// Result reads what the method of a range has found besides its weights (ps.ResultState). It waits as Range does.
+// Result reads what the method of a range has found besides its weights, such as their covariance (ps.ResultState).
+// The words are the halves of float64s. It waits as Range does.
 func (c *Client) Result(ctx context.Context, id param.RangeID) (words []float32, err error) {
 	r := rangeReader{client: c, id: id, result: true, piece: func(p Piece) error {
 		words = append(dictionary.Grow(words, len(p.Weights)), p.Weights...)
@@ -214,6 +218,7 @@ func (r *rangeReader) attempt(ctx context.Context) error {
 			Lo:      param.Key(m.GetLo()),
 			Width:   int(m.GetWidth()),
 		}
+		// A read of stored columns resumes by offset, and any other by the number of weights.
 		if r.stored.Hi == 0 {
 			n := min(skip, len(p.Weights))
 			skip = skip - n

@@ -16,6 +16,10 @@ import (
 //
 // A large push may be sent in pieces while the rest of it is still being computed (exchange.Request.Ahead). The server
 // keeps the pieces and does not reply to them, and the complete push then leaves out the values that were sent ahead.
+//
+// A frame is one message on the stream, and Bound is an upper bound on a request's bytes in it. The key list of a
+// request is its Offsets, which both ends cache. It is left out if the server should have it, unless Whole is set.
+// Refs counts the references to the memory of a push's values, which the worker reuses after the last one is released.
 
 const (
 	// frameBytes is the size up to which several requests are packed into one frame. Packing saves the cost of a
@@ -106,6 +110,7 @@ func (o *frameSender) encode(id uint64, r *exchange.Request) wire.Request {
 	if encoding == wire.F32 || slices.Contains(o.link.client.config.Exact, r.Range) {
 		encoding = wire.Masked
 	}
+	// A pull asks for the same encoding as pushes have, except that int8, which is too coarse for it, becomes bf16.
 	if !r.Push {
 		encoding = encoding.Pulled()
 	}
@@ -135,6 +140,7 @@ func (o *frameSender) flush() error {
 	err := o.stream.SendMsg(&o.frame)
 	o.link.client.stats.pushed.Add(int64(o.frame.Size()))
 	for i := range o.frame.Requests {
+		// Sending marks a request that could not be encoded, which fails without the others.
 		if r := &o.frame.Requests[i]; r.Failed != nil {
 			o.link.fail(r.ID, r.Failed)
 		}

@@ -10,6 +10,10 @@ import (
 	"parley/internal/process/panics"
 )
 
+// This file decides which goroutine serves a pull or push. A stream is the gRPC stream on which one trainer sends the
+// requests of a job. A hostedRange is a range on this server with its lock. A push that completes a round also applies
+// it, which can take long. The memory of a decoded request is pooled, and its Hold must be released.
+
 // maxQueuedBytes bounds the queued requests of a stream and their responses. Beyond it the stream is not read. It
 // equals a client's window of unacknowledged pushes (package psclient).
 const maxQueuedBytes = 64 << 20
@@ -93,14 +97,16 @@ func (l *rangeDispatcher) serveQueue(h *hostedRange) {
 func (x *rangeRequest) weight() int64 {
 	bytes := x.request.Bound()
 	if !x.request.Push {
+		// A pull lists columns, and gets hosted.floats float32s for each.
 		bytes = max(bytes, 4*len(x.request.Offsets)*x.hosted.floats)
 	}
 	return int64(min(bytes, maxQueuedBytes))
 }
 
-// runInline reports whether the reader should process the next request itself, which it does if no range has
-// queued work, and the request is small or is for the same range as the last one. Waking a goroutine takes time, and
-// another core would have to fetch the data that this one has just read.
+// runInline reports whether the reader should process the next request itself, which it does if no range has queued
+// work, and the request is small or is for the same range as the last one. small says that the request came in a small
+// message and is expected to be quick. Waking a goroutine takes time, and another core would have to fetch the data
+// that this one has just read.
 func (l *rangeDispatcher) runInline(small bool) bool {
 	of := rangeName{l.next.hosted.job, l.next.request.Range}
 	l.mu.Lock()

@@ -2,7 +2,7 @@
 //
 // The main type is Server, of which a node has one. Trainers pull from its ranges and push to them, through package
 // psclient. The node's agent (node/agent) creates, fences, moves, replicates and drops ranges on the coordinator's
-// orders. The Server owns the ranges' locks, the streams and the pending responses.
+// orders. The Server owns the ranges' locks, the gRPC streams of the trainers, and the pending responses.
 //
 // # Files
 //
@@ -17,6 +17,8 @@
 // # Concurrency
 //
 // A Server is safe for concurrent use. Each range has its own lock, under which no I/O is done. Applying a round may
-// hold it for minutes, so methods that serve the whole node (Status, Holdings, Drop, eviction) never wait for it. A
-// method whose name ends in Locked needs the lock of its receiver.
+// hold it for minutes, so the methods that serve the whole node never wait for it. Status, for heartbeats, reads a
+// published copy of the progress, and Holdings lists the ranges from the server's own table. Drop, and the eviction of
+// a job for which memory has run out, remove the job's ranges from that table at once. A busy range then rejects its
+// pending requests when its lock is free. A method whose name ends in Locked needs the lock of its receiver.
 package psserver

@@ -19,6 +19,16 @@ import (
 // This file serves pulls and pushes. Each trainer has one stream to the server, whose frames carry one or more
 // requests. Exchange reads them, admit finds the range of each, and handle passes it to that range under its lock.
 // Replies go through the stream's replyQueue, so no goroutine waits for the network while it holds a range's lock.
+//
+// A request lists the columns of parameters that it is about, its key list. Both ends of a stream cache these lists,
+// so a request may only refer to an earlier one. A large push may be sent ahead in pieces, which the stream's
+// wire.Receiver keeps until the rest arrives. A decoded request is in pooled memory, and its Hold must be released
+// once.
+//
+// h.mu.core is the state machine, a ps.Range. It may answer a pull later, so each pull gets a ticket, under which
+// h.mu.waiting keeps the stream to reply on. If the range has a replica, its gate holds a response back until the
+// replica has acknowledged the state that it reveals. passLocked and passPushLocked return false if the gate has taken
+// the response, and it is then sent later. A digest is a checksum by which a primary checks its replica.
 
 // Register adds the services of parameter servers.
 func Register(r grpc.ServiceRegistrar, s *Server) {
@@ -147,6 +157,7 @@ func (s *Server) handle(x *rangeRequest, out *replyQueue) {
 		return
 	}
 	s.admitPush(x)
+	// This is a generous estimate in bytes, which only decides how soon the guard measures the memory again.
 	buffers := growthPerValue * int64(len(x.request.Values))
 	if grown := s.serveRequest(x, out); s.memory != nil {
 		s.memory.Grew(max(buffers, grown))
@@ -170,6 +181,7 @@ func (s *Server) serveRequest(x *rangeRequest, out *replyQueue) (grown int64) {
 	switch {
 	case h.mu.unavailable != nil:
 		w.reject(h.mu.unavailable)
+	// A range that has just moved here answers nothing until its new replica has caught up.
 	case h.mu.replica != nil && h.mu.replica.gate.BlocksRequests():
 		w.reject(errAwaitingReplica)
 	case h.isReplica.Load():
@@ -207,7 +219,7 @@ func (h *hostedRange) serveReplicaLocked(r *wire.Request, w responseTarget) {
 }
 
 // digestLocked responds with the digest of the requested columns, split into two 16-bit halves, which float32
-// represents exactly.
+// represents exactly. The request's Round is the number of updates that the primary had applied.
 func (h *hostedRange) digestLocked(r *wire.Request, w responseTarget) {
 	if applied := h.mu.core.Applied(); int64(r.Round) != applied {
 		w.reject(param.Errorf(param.Stale, "this is a replica, which has applied %d updates", applied))

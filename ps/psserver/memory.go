@@ -13,6 +13,9 @@ import (
 // allocations (CheckMemory, Reserve), and tells it of ranges that grow by pushes. If there is no memory for a push, the
 // server evicts that job: it drops the job's ranges, and the other jobs go on. The node's agent sets the limit, and
 // calls StopGrowth when the guard finds that a job has outgrown it.
+//
+// The guard measures the memory of the whole process, which all jobs on the node share. A hostedRange is a range on
+// this server, and h.mu.core its state machine. To retire it is to reject its pending and future requests.
 
 // growthPerValue is the estimated bound on the bytes that a range and its buffers grow by for a pushed value: four
 // times the value's own. It only decides how soon the guard measures the memory again.
@@ -90,6 +93,7 @@ func (s *Server) admitPush(x *rangeRequest) {
 		s.evict(h.job, *why)
 		return
 	}
+	// The first pass of a full-batch method allocates state for each parameter that a push lists. Otherwise this is 0.
 	needed := h.pendingKeyBytes.Load() * int64(len(x.request.Offsets))
 	if err := s.CheckMemory(h.job, needed); err != nil {
 		s.evict(h.job, err)

@@ -8,6 +8,11 @@ import (
 // This file moves ranges between servers, on the orders that the node's agent passes on. The old server calls Yield,
 // and the agent sends the result to the new one, which calls Adopt. The old server then calls Forget, or CancelMove if
 // the move has failed. Meanwhile requests are rejected with NotOwner, and clients retry them.
+//
+// A hostedRange is a range on this server, and h.mu.core its state machine. To retire it is to reject its pending and
+// future requests with an error, which h.mu.unavailable keeps. A replica is in the same table as the ranges, under an
+// id of its own for which IsCopy is true. An update is one applied round, or one contribution in the asynchronous
+// modes.
 
 // RangeTransfer is the state of a range that is sent to another server, for a move or a replica.
 type RangeTransfer struct {

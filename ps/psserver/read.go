@@ -15,14 +15,19 @@ import (
 
 // This file serves the gRPC call Read, with which psclient fetches weights for evaluating and saving a model. Unlike a
 // pull, it belongs to no worker or round, and returns only the weights, without the optimizer's state.
+//
+// A key is the index of a parameter in the model. A column is the Width neighbouring keys of one feature, and its
+// offset is its index in the range. A range of a very wide model stores only the columns that training has written.
+// h.mu.core is the range's state machine.
 
 // readPiece is the number of weights in one message of Read. At 1 MiB, a message is large enough for its overhead not
 // to matter, and below gRPC's default limit of 4 MiB.
 const readPiece = 1 << 18
 
 // Read streams weights of a range at its current version. The request asks for one of these: the stored columns among
-// the keys Lo to Hi-1, the result of a full-batch method (ps.ResultState), the columns at some offsets, or else all
-// weights. Except in the first case there is at least one reply, which tells the version.
+// the keys Lo to Hi-1, what a full-batch method has computed beside the weights, such as their covariance
+// (ps.ResultState), the columns at some offsets, or else all weights. Except in the first case there is at least one
+// reply, which tells the version.
 func (s *Server) Read(r *parleyv1.ReadRequest, stream grpc.ServerStreamingServer[parleyv1.ReadReply]) (err error) {
 	h, err := s.authorizedRange(param.JobID(r.GetJob()), param.RangeID(r.GetRange()))
 	if err != nil {
@@ -32,6 +37,7 @@ func (s *Server) Read(r *parleyv1.ReadRequest, stream grpc.ServerStreamingServer
 	if r.GetHi() > 0 {
 		return h.sendStored(stream, param.Span{Lo: param.Key(r.GetLo()), Hi: param.Key(r.GetHi())})
 	}
+	// The weights are copied before they are sent, so the memory for that many float32s is reserved first.
 	columns := cmp.Or(int64(len(r.GetOffsets())), h.columns)
 	release, err := s.Reserve(stream.Context(), h.job, 4*columns*h.width)
 	if err != nil {

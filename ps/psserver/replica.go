@@ -15,6 +15,11 @@ import (
 // what they reveal (ps.ReplicationGate). If the primary's server fails, Promote puts the replica in its place.
 //
 // A view numbers the successive replicas of a range, and is part of a replica's id (param.RangeID.Copy).
+//
+// An update is what the replica needs to repeat one change of the range: the sum of a synchronous round, or else a
+// single contribution. The gate numbers the updates, and is Ready once the replica could take over without losing
+// anything that a worker was told. A hostedRange is a range or replica on this server, and h.mu.core its state
+// machine. To retire it is to reject its pending and future requests.
 
 // replicaLink is the primary's state for the replica of one range.
 type replicaLink struct {
@@ -61,8 +66,8 @@ type ReplicaOptions struct {
 	Whole bool
 }
 
-// BeginReplica returns the state of a range for a new replica on another server, and records all updates from
-// then on. The snapshot of the handover comes from the ps.FrozenRange, and is taken while training continues.
+// BeginReplica returns the state of a range for a new replica on another server, and records all updates from then on.
+// The handover has no snapshot yet: the caller takes that from the ps.FrozenRange, while training continues.
 //
 // ctx has to end before the replica is detached or another one begins. A call that is late, as after waiting for a long
 // round, then leaves the range alone. The same holds for AttachReplica.
@@ -112,6 +117,7 @@ func (s *Server) AttachReplica(ctx context.Context, job param.JobID, id param.Ra
 		h.sendUpdateLocked(f, p)
 	}
 	f.queue = nil
+	// Update 0 stands for the initial state, which the replica now has. Without later updates it has caught up.
 	f.gate.Acknowledge(0)
 	f.notifyReady(nil)
 	return nil

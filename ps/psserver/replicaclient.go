@@ -11,6 +11,9 @@ import (
 // This file is how the server of a primary range talks to that of its replica. It uses the same requests as workers do,
 // addressed to the replica's id: an update travels as a push, and a request for a digest as a pull. The other end is
 // hostedRange.serveReplicaLocked. The node's agent passes the client to Server.AttachReplica.
+//
+// An update is what the replica needs to repeat one change of the range, such as the sum of a round's contributions. A
+// digest is a checksum of the parameters at some offsets, by which the primary checks that the two still agree.
 
 // RequestSender sends requests to the servers of a job. psclient.Client implements it.
 type RequestSender interface {

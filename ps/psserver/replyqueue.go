@@ -11,6 +11,9 @@ import (
 	"parley/internal/process/clock"
 )
 
+// This file sends the replies to a trainer's pulls and pushes. A frame is one gRPC message, with one or more replies,
+// and Bound is an upper bound on a reply's bytes in it. A held pull is one that waits for its version.
+
 // maxReplyQueueBytes is the size of a stream's queued replies above which the server stops reading its requests. Pushes
 // on other streams can still add responses to held pulls, but only to those that were already read.
 //

@@ -16,6 +16,11 @@ import (
 
 // Server holds the ranges of this node, which may be of any number of jobs. This file has its table of ranges, and the
 // calls with which the node's agent creates, fences and drops them. Trainers reach the ranges through Exchange.
+//
+// A key is one parameter, and a column is the neighbouring keys of one feature. If a range has a replica on another
+// server, a gate holds its responses back until the replica has acknowledged the state that they reveal. The error
+// kinds tell the caller what to do: clients retry after NotOwner, while Stale marks an order or request that a newer
+// one has overtaken.
 type Server struct {
 	parleyv1.UnimplementedParametersServer
 	// OnPanic gets the panics of a job's requests, and has to fail the job. It may be called with the lock of a range.
@@ -115,6 +120,7 @@ func (s *Server) Create(job param.JobID, era int, ranges []*ps.Range) error {
 	s.mu.eras[job] = era
 	delete(s.mu.evicted, job)
 	s.mu.Unlock()
+	// The guard that watches the process's memory sleeps while there is no job.
 	if s.memory != nil {
 		s.memory.Wake()
 	}
@@ -253,6 +259,7 @@ func (s *Server) Fence(job param.JobID, ids []param.RangeID, workers []param.Wor
 	}
 	done := afterAll(1+len(ranges), func(err error) { tell(next, err) }) // one part for each range, and this call
 	for _, h := range ranges {
+		// passFence returns false if the replica lacks updates, and then calls done itself when it has them.
 		if h.passFence(done) {
 			done(nil)
 		}
@@ -286,7 +293,8 @@ type JobRanges struct {
 	Ranges []param.RangeID // the replicas, and the ranges that are not moving away, in no particular order
 }
 
-// Holdings returns the ranges and replicas on this server, by job.
+// Holdings returns the ranges and replicas on this server, by job. The agent reports them when it connects to a
+// coordinator, which may have restarted.
 func (s *Server) Holdings() map[param.JobID]JobRanges {
 	s.mu.Lock()
 	defer s.mu.Unlock()

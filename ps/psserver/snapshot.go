@@ -11,6 +11,10 @@ import (
 // This file takes the snapshots of a checkpoint. A checkpoint needs all ranges at one version, so the coordinator
 // chooses one that is slightly ahead, and the node's agent schedules it with Snapshot. Each range is frozen by the push
 // that brings it to that version, and the agent writes it while rounds continue.
+//
+// To freeze a range is to capture its state, by a copy or a copy-on-write view. The result is a delta, with only the
+// parameters that changed since the last full snapshot, if these are few. h.mu.core is the range's state machine, and
+// h.mu.unavailable is set while the range is moving or after it was dropped.
 
 // scheduledSnapshot is a snapshot to be taken when a range reaches a version.
 type scheduledSnapshot struct {

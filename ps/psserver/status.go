@@ -40,7 +40,9 @@ func (s *Server) Status() (all []RangeStatus) {
 	return all
 }
 
-// Computing returns the jobs of which a range or a replica is busy now.
+// Computing returns the jobs of which a range or a replica is busy now. Heartbeats carry them, so that the coordinator
+// can tell a long round from a hang. A replica that was dropped counts while it still computes, since it holds up the
+// requests behind it on its stream.
 func (s *Server) Computing() (jobs []param.JobID) {
 	hosted := s.hosted()
 	s.mu.Lock()
