@@ -2,6 +2,12 @@ package coordinator
 
 // This file has the coordinator's view of the parameter ranges: where each one is, and what its server has last
 // reported. Moves are in move.go, and replicas in replicas.go.
+//
+// The Machine has the ranges created in the phases Preparing and Recovering, and passes on the servers' heartbeats. A
+// status has the range's tallies: its cumulative rows and loss at the end of each epoch. All ranges count the same
+// rows, so the first one speaks for the job. The members are the job's live nodes. The field trainer of one says
+// whether it has been told to open the data: unasked, asked (its response is pending), prepared, or excluded (it cannot
+// read the data).
 
 import (
 	"fmt"
@@ -38,10 +44,10 @@ type rangeSet struct {
 	loggedEpochs int
 	// replicas has one entry for each range.
 	replicas []replica
-	// view is the last view that was given to a replica. Each new replica gets the next.
+	// view is the number of the newest replica. Each new replica gets the next, which tells it from earlier ones.
 	view param.ReplicaView
 
-	// validation is the last one that was logged, or nil.
+	// validation is the main validation metric that was logged last (validation.go), or nil.
 	validation *Validation
 }
 
@@ -149,7 +155,9 @@ const unreported = -1
 // nil. The totals of earlier epochs are kept. told selects the servers that receive the order: it must match those that
 // get ranges, and those that may hold stale ones.
 func (r *rangeSet) create(on []param.NodeID, from *Checkpoint, told func(*member) bool) {
-	if from != nil && from.Version == 0 && r.job.IsStream() { // see StreamCheckpoint.WarmStart
+	// A stream's checkpoint of round 0 comes from StreamCheckpoint.WarmStart. The weights are then those of a published
+	// model, so the ranges are initialized instead of restored.
+	if from != nil && from.Version == 0 && r.job.IsStream() {
 		from = nil
 	}
 	r.servers = r.placeOn(on)
@@ -200,13 +208,19 @@ func (r *rangeSet) updateStatus(node param.NodeID, s RangeStatus) {
 	r.status[s.Range] = s
 }
 
-// emitEpochs logs the epochs that the first range has newly completed. rounds is the number of rounds in an epoch.
+// emitEpochs logs the epochs that the first range has newly completed. rounds is the number of rounds in an epoch. It
+// logs none for a trial, whether of the job's own search for hyperparameters (inTrial) or of the client's choice among
+// drafts (Candidate).
 func (r *rangeSet) emitEpochs(rounds param.Round) {
 	for first := r.status[0]; r.loggedEpochs < len(first.Tallies) && !r.inTrial() && !r.job.Candidate; {
 		rows, _ := first.epoch(r.loggedEpochs)
 		method := r.job.Method()
+		// A full-batch method may reject the step that an epoch has tried. The loss is then that of its last accepted
+		// one.
 		loss := first.acceptedLoss(r.loggedEpochs)
 		metrics := map[string]float64{method.LossMetric: loss, "rows": float64(rows)}
+		// Fold is the validation fold that the pass has held out in a search for the L2 strength, from 1. Excess is the
+		// measure of convergence divided by its tolerance.
 		if s := first.Tallies[r.loggedEpochs].Step; s != nil && s.Fold > 0 {
 			metrics["fold"] = float64(s.Fold)
 		} else if s != nil && s.Excess > 0 {

@@ -2,6 +2,10 @@ package coordinator
 
 // This file detects slow trainers while the data is scanned and the features are fitted. The workUnitSet starts a
 // readMeter when it deals out the units of a pass, and tells it when each trainer has finished.
+//
+// A unit is a part of the data that one trainer reads, and its size is in bytes or rows. A trainer's capacity is its
+// number of cores and their speed, relative to the fastest node's. The result of this file is member.speed, by which
+// later work is divided: it is below 1 for a slow trainer, and 0 stands for the normal speed of 1.
 
 import (
 	"slices"
@@ -24,7 +28,7 @@ type readMeter struct {
 
 // readShare is one trainer's part of a pass over the data.
 type readShare struct {
-	// expected is its duration according to the trainer's capacity, in an unknown unit that all shares have.
+	// expected is its size divided by the trainer's capacity, which is proportional to the time that it should take.
 	expected float64
 	// seconds is its actual duration, and 0 until it is done.
 	seconds float64
@@ -46,6 +50,7 @@ const (
 // newReadMeter begins to measure units that have just been dealt. It returns nil if they say nothing about speed: their
 // sizes are unknown, or they are not the rows of a training job.
 func newReadMeter(c *jobContext, units []*workUnit) *readMeter {
+	// A job with a Task applies a model instead of training one.
 	if c.job.Task != nil || c.job.IsStream() {
 		return nil
 	}
@@ -78,8 +83,8 @@ func (m *readMeter) updateSpeeds() {
 		durations = append(durations, s.seconds)
 		units = append(units, s.seconds/s.expected)
 	}
-	// usual is the duration of a typical share, and unit the seconds that one unit of readShare.expected typically
-	// takes.
+	// usual is the duration of a typical share. unit is no work unit, but the typical factor from readShare.expected to
+	// seconds.
 	usual := lowerMedian(durations)
 	unit := lowerMedian(units)
 	// The others have fetched rows from a trainer that is already known to be slow, so their delay is no evidence.
@@ -95,6 +100,7 @@ func (m *readMeter) updateSpeeds() {
 		// A small share takes longer than its size says, which does no harm while the others are still at work.
 		limit := max(due, usual)
 		switch late := s.seconds >= lateFactor*limit && s.seconds-limit >= minLateSeconds; {
+		// It is fast enough for a normal share.
 		case speed*recoveredFactor > 1:
 			x.speed = 0
 		case late && speed < before && (!hadSlow || x.speed > 0):
@@ -113,7 +119,8 @@ func lowerMedian(values []float64) float64 {
 	return values[(len(values)-1)/2]
 }
 
-// reviewSpeeds forgets the speeds of readMeter before training by a mini-batch method, which would never correct them.
+// reviewSpeeds forgets the speeds of readMeter before training by a mini-batch method. Nothing would correct them,
+// since speedMeter measures only full-batch methods.
 func (p *Placement) reviewSpeeds() {
 	if p.job.Method().FullBatch() {
 		return

@@ -3,6 +3,10 @@ package coordinator
 // This file repairs a job after the loss of a node. Machine.handleNodeLoss calls it, as do the responses and timeouts
 // that reveal a broken server. Workers and units go to other trainers. Ranges fail over to their replicas, or else all
 // roll back to the last checkpoint. retries.go bounds how often that may happen.
+//
+// Units are the pieces of work on the data outside of rounds, such as scanning and evaluating. A stall lasts from a
+// failure until the ranges have reached a version that shows that training goes on. A takeover is a new coordinator's
+// continuing the job. The ranges are ready once all servers have created them, and a replica once it is complete.
 
 import (
 	"cmp"
@@ -14,8 +18,8 @@ import (
 	"parley/internal/param"
 )
 
-// recovery replaces lost nodes: it reassigns their work, promotes replicas, or rolls the job back. It fails a job that
-// keeps losing the same step.
+// recovery replaces lost nodes: it reassigns their work, promotes replicas, or rolls the job back. It fails a job whose
+// work is interrupted again and again at the same point.
 type recovery struct {
 	*jobContext
 	recoveryStats
@@ -65,7 +69,8 @@ type recoveryStats struct {
 	rollbacks RetryCounter
 	// takeovers counts the takeovers at the same version.
 	takeovers RetryCounter
-	// steps counts the interruptions of each piece of work, by the name from Placement.stepOf.
+	// steps counts the interruptions of each piece of work, such as one worker or unit, by the name from
+	// Placement.stepOf.
 	steps map[string]RetryCounter
 }
 
@@ -124,6 +129,7 @@ func (c *recovery) reassign(node param.NodeID, reason string) bool {
 	if len(workers) == 0 && units == 0 {
 		return false
 	}
+	// The job is still reading its data, so there is no training that could stall.
 	if c.data.plan == nil {
 		c.logf("failure", node, "node %s was lost (%s): its %d units of data are reassigned", node, reason, units)
 		return true
@@ -157,8 +163,9 @@ func (c *recovery) failOver(node param.NodeID, reason string) bool {
 	return true
 }
 
-// promoteReplicas promotes the replicas of the given ranges. It does nothing and returns false unless each
-// of them has a ready replica.
+// promoteReplicas promotes the replicas of the given ranges. It does nothing and returns false unless each of them has
+// a ready replica. A server holds a replica under an ID of its own, which is made of the range's ID and the replica's
+// serial number, its view.
 func (c *recovery) promoteReplicas(node param.NodeID, ids []param.RangeID, reason string) bool {
 	r := c.ranges
 	if len(ids) == 0 || slices.ContainsFunc(ids, func(id param.RangeID) bool { return !r.replicas[id].ready }) {
@@ -190,7 +197,9 @@ func (c *recovery) promoteReplicas(node param.NodeID, ids []param.RangeID, reaso
 	c.restarts++
 	c.beginStall(c.now)
 	c.extendStall(r.version() + 1)
-	c.checkpoints.running = nil // a part of it is lost
+	// The checkpoint that is being written, if any, has lost a part.
+	c.checkpoints.running = nil
+	// Pending fences would wait forever for the answer of the lost server.
 	c.workers.fenceAgain()
 	return true
 }

@@ -3,6 +3,11 @@ package coordinator
 // This file implements data.refit (docs/adr/0055-refit.md). The first fit holds rows out, to measure the model and
 // choose its settings. The trainingWorkflow then starts the job over on all rows, with those settings, and saves the
 // model of that second fit with the holdout metrics of the first.
+//
+// A fit is here a whole run from scanning the data to evaluating the model, and not only the phase Fitting. A job with
+// run.publish compares its model with the output's current version, and publishes it only if it meets the requirements.
+// Scores are the validation losses of the trials of a hyperparameter search (trials.go), and determine the plan that
+// follows it. A choice.Decision is an automatic setting with its reason, for the log and the report.
 
 import (
 	"bytes"
@@ -28,12 +33,12 @@ type FirstFit struct {
 	Plan string
 	// Scores are those of the search that led to that plan.
 	Scores []Score `json:",omitempty"`
-	// Goal is model.threshold, which the hash leaves out.
+	// Goal is model.threshold, the rule for choosing a classifier's decision threshold. The plan's hash leaves it out.
 	Goal *job.Threshold `json:",omitempty"`
 
 	// Refitted has what the job of the second fit takes over, such as the number of epochs.
 	Refitted job.Refitted
-	// CutTrial is job.Cut.Trial: the trial at which the search was cut short, or 0.
+	// CutTrial is the trial, from 1, before which run.time_limit or run.cut has ended the search, or 0.
 	CutTrial int `json:",omitempty"`
 	// Holdout is the metric.Summary of the held-out rows, in gob, since JSON has no NaN.
 	Holdout []byte
@@ -53,7 +58,8 @@ type FirstFit struct {
 	Logged map[string]string `json:",omitempty"`
 }
 
-// keepChoices records the settings that the first fit has chosen. j is its completed job.
+// keepChoices records the settings that the first fit has chosen. j is its completed job. Only a recommender has
+// SettingsToKeep, those of job.KeptKeys. For other kinds they are nil.
 func (f *FirstFit) keepChoices(j *job.Job, chosen []choice.Decision) {
 	f.Refitted.Settings = j.Model.SettingsToKeep()
 	f.Logged = map[string]string{}
@@ -75,7 +81,7 @@ type EpochChooser interface {
 }
 
 // endFirstFit begins the second fit when the first has been evaluated. statistics is nil unless the kind is an
-// EpochChooser.
+// EpochChooser. The second fit takes over the number of epochs if such a kind or early stopping has chosen it.
 func (t *trainingWorkflow) endFirstFit(statistics []float64) {
 	j := t.job
 	holdout := t.model.sums[plan.SetHoldout]
@@ -113,7 +119,9 @@ func (t *trainingWorkflow) endFirstFit(statistics []float64) {
 	t.beginSecondFit(first)
 }
 
-// resumeSecondFit skips the first fit if a checkpoint has its results, and reports whether it did.
+// resumeSecondFit skips the first fit if a checkpoint has its results, and reports whether it did. That first fit must
+// have had the plan and the model.threshold that this job has, and a comparison for run.publish that comparesAlike
+// accepts.
 func (t *trainingWorkflow) resumeSecondFit(found []FoundCheckpoint) bool {
 	for _, f := range slices.Backward(found) {
 		first := f.FirstFit
@@ -142,6 +150,8 @@ func (t *trainingWorkflow) beginSecondFit(first *FirstFit) {
 			end.DonePlan = first.Plan
 		}
 		t.send(x.Node, Order{End: end})
+		// The node drops the job, so it must probe the checkpoint location and open the data again, unless it has
+		// proved unable to read the data (excluded).
 		x.storage = storageUnknown
 		x.outdated = false
 		x.hadState = false
@@ -166,7 +176,8 @@ func (t *trainingWorkflow) beginSecondFit(first *FirstFit) {
 // nextFit returns the state of a new fit. It keeps only what is listed here.
 func (t *trainingWorkflow) nextFit() *fitState {
 	f := newFitState(t.jobContext)
-	// The era, the terms and the views go on rising, so that late messages of the first fit are ignored.
+	// The era, the terms and the serial numbers of replicas (views) go on rising, so that late messages of the first
+	// fit are ignored.
 	f.ranges.era = t.ranges.era + 1
 	f.ranges.floor = t.workers.restart()
 	f.ranges.view = t.ranges.view

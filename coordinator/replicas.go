@@ -3,6 +3,11 @@ package coordinator
 // This file keeps a replica of each range on another server, if run.replicas is 2 (docs/adr/0030-replicas.md). The
 // Machine runs maintainReplicas as one of its steps. The coordinator only chooses the servers and learns when a replica
 // is ready: the range's server keeps it up to date. recovery.go promotes replicas when a server is lost.
+//
+// A view is the serial number of a replica. A range that moves to another server (rangeSet.moving) gets a new replica
+// after it has arrived there, and before the workers are told its new address. Its old replica stays valid until the
+// new one is ready. A server holds back its responses to workers while they wait for the replica, so a slow replica
+// slows training. The pool is the list of servers that the job may use.
 
 import (
 	"fmt"
@@ -74,12 +79,15 @@ func (p *Placement) maintainReplicas() {
 	}
 	for _, id := range r.ids() {
 		moves := r.moving != nil && r.moving.id == id
-		late := r.status[id].Waited > patience && p.idleFor(patience) // a replica repeats the computation of its range
+		// Waited is how long a response has been held back. A replica repeats the computation of its range, so that is
+		// no fault while some node still reports a computation, which idleFor rules out.
+		late := r.status[id].Waited > patience && p.idleFor(patience)
 		if c := r.replicas[id]; c.node != "" && late && !r.promoting(id) && !moves {
 			r.abandonReplica(id, fmt.Sprintf("the replica on node %s is not keeping up", c.node))
 		}
 	}
 	pool := p.serverPool()
+	// A range that has just moved lacks its new replica. handleArrival orders one if there is a server for it.
 	if v := r.moving; v != nil && v.arrived && v.replica.node == "" {
 		r.handleArrival(v, pool)
 	}
@@ -103,7 +111,8 @@ func (p *Placement) maintainReplicas() {
 const noReplicasWarning = "run.replicas is 2, but there is only one parameter server: if it fails, " +
 	"the job rolls back to its last checkpoint"
 
-// replicateTo starts replicating a range to a node. whole is as in ReplicateOrder.
+// replicateTo starts replicating a range to a node. whole says that the range has just moved to its server, and has
+// served no worker there yet.
 func (r *rangeSet) replicateTo(id param.RangeID, to param.NodeID, whole bool) replica {
 	r.view++
 	x := r.members.find(to)
@@ -111,7 +120,8 @@ func (r *rangeSet) replicateTo(id param.RangeID, to param.NodeID, whole bool) re
 	return replica{node: to, view: r.view}
 }
 
-// promoting reports whether a range's replica is being promoted: its node has not responded yet.
+// promoting reports whether a range's replica is being promoted: a failover has made its node the range's server, and
+// that node has not responded yet.
 func (r *rangeSet) promoting(id param.RangeID) bool {
 	return r.replicas[id].node == r.servers[id] && r.replicas[id].ready
 }
@@ -154,7 +164,8 @@ func (r *rangeSet) dropReplica(id param.RangeID) {
 	r.replicas[id] = replica{}
 }
 
-// stopReplication ends the replica of a range, on both servers.
+// stopReplication ends the replica of a range, on both servers. A ReplicateOrder without To has the range's server stop
+// replicating.
 func (r *rangeSet) stopReplication(id param.RangeID) {
 	r.dropReplica(id)
 	r.send(r.servers[id], Order{Copy: &ReplicateOrder{Range: id}})
@@ -188,7 +199,8 @@ func (c ReplicateResponse) apply(m *Machine, from *member) {
 	if x.node == "" || x.view != c.View {
 		return // it was given up meanwhile
 	}
-	if param.KindOf(c.Err) == param.Corrupt { // nobody knows which of the two is right
+	// The range and its replica differ, and nobody knows which of the two is right.
+	if param.KindOf(c.Err) == param.Corrupt {
 		m.fail(fmt.Errorf("node %s or node %s has a faulty processor or memory: %w. Test both, "+
 			"remove the faulty one, and continue with parley job resume %s", from.Node, x.node, c.Err, m.id))
 		return

@@ -11,7 +11,8 @@ import (
 	"parley/internal/param"
 )
 
-// Shortage returns where the job has lacked memory, if it has failed for that and was not about to stop anyway.
+// Shortage returns where the job has lacked memory, if it has failed for that and was not about to stop anyway. A job
+// with a stopReason was to end with its next checkpoint.
 func (m *Machine) Shortage() *param.Shortage {
 	if m.phase != Failed || m.checkpoints.stopReason != "" {
 		return nil
@@ -38,10 +39,12 @@ func (m *Machine) Requeue(now time.Time, reason string) *Machine {
 	s.Started = time.Time{}
 	s.Times = map[Phase]time.Time{Queued: now}
 	s.Resume = s.Resume || len(s.Checkpoints) > 0 && !m.job.IsStream() // a stream always continues
+	// Only the user's limits on the nodes stay. The job's own choice to run on a single node is made anew.
 	s.Bounds = s.Bounds.ungathered()
 	if c := m.Newest(); c != nil {
 		s.From = c.Version
 	}
+	// The new machine is made from the stored state, as after a restart of the coordinator, but without manifests.
 	next := Recover(m.id, m.submitted, m.hooks, m.limits, now, s, nil, nil)
 	next.events = slices.DeleteFunc(m.events, func(e Event) bool { return e.Kind == "end" })
 	next.logf("failure", "", "the job returns to the queue: %s", reason)
@@ -52,7 +55,8 @@ func (m *Machine) Requeue(now time.Time, reason string) *Machine {
 }
 
 // Position returns the last round that the job has reached, and the one from which it would continue if it were
-// interrupted now.
+// interrupted now. During a takeover, in which a new coordinator waits for the nodes' reports, the former is an
+// estimate.
 func (m *Machine) Position() (reached, saved param.Version) {
 	if c := m.checkpoints.newest(); c != nil {
 		saved = c.Version
@@ -63,7 +67,8 @@ func (m *Machine) Position() (reached, saved param.Version) {
 	return m.recovery.furthestVersion(), saved
 }
 
-// AwaitsRows reports whether the job is a stream that has learned from all rows that have arrived.
+// AwaitsRows reports whether the job is a stream that has learned from all rows that have arrived. No step is then in
+// progress, and no segment of its log is pending.
 func (m *Machine) AwaitsRows() bool {
 	s, ok := m.flow.(*streamWorkflow)
 	return ok && m.phase == Training && m.takeover == nil && s.step == nil && len(s.pending()) == 0

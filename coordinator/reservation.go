@@ -2,6 +2,11 @@ package coordinator
 
 // This file decides which nodes a job prefers when it may use only some of them (docs/adr/0019-several-jobs.md). The
 // Machine calls reserve before its steps, and placement.go sorts candidates by the ranks that are defined here.
+//
+// The bounds are the job's NodeLimits: the most trainers and servers that it may use, where 0 means all. They come from
+// the user, unless the job is gathered: it has then limited itself to one node, because it would be slower on several.
+// A draining node is one that is leaving the cluster. A server's storage says whether a probe has shown that it can
+// access the checkpoint location (visible) or cannot (invisible). A trainer is prepared once it has opened the data.
 
 import (
 	"cmp"
@@ -30,6 +35,8 @@ func (p *Placement) reserve() {
 	if p.phase == Waiting { // nothing ties it to the nodes that were there first
 		p.reserved = reservation{}
 	}
+	// held counts the work that each node has of this job. limitNodes prefers the nodes that hold most, so that little
+	// moves, and then those of the lowest rank.
 	choose := func(bound int, role func(*member) bool, held map[param.NodeID]int,
 		rank func(param.NodeID) int) (chosen []param.NodeID, share float64) {
 		all := p.members.filter(func(x *member) bool { return role(x) && !x.draining })
@@ -50,18 +57,21 @@ func (p *Placement) reserve() {
 func (p *Placement) Share() float64 { return cmp.Or(p.reserved.share, 1) }
 
 const (
-	// poorHostRank is added for a node that isPoorHost. The ranks are powers of two that are far enough apart for each
+	// poorHostRank is added for a node that a gathered job should avoid, since it lacks a role or is clearly smaller
+	// than the node that the job has reckoned with. The ranks are powers of two that are far enough apart for each
 	// criterion to outweigh those below it, and the last one any realistic load.
 	poorHostRank = 1 << 30
 	// reservedRank is added for each other job that has reserved the node.
 	reservedRank = 1 << 21
 	// unpreparedRank is added for a node that has yet to open the data or to pass the probe of the storage.
 	unpreparedRank = 1 << 20
-	// rowlessRank is added for a node that does not have the rows of a gathered job yet.
+	// rowlessRank is added, in a gathered job, for each node but the firstReader. That one has drawn the sample or
+	// scanned the first split, and so has most rows of a small dataset already.
 	rowlessRank = 1 << 19
 )
 
-// trainerRank orders the trainers by how much the job prefers them. The lowest rank comes first.
+// trainerRank orders the trainers by how much the job prefers them. The lowest rank comes first. Apart from the
+// constants above, a rank is the number of workers and units that other jobs have on the node.
 func (p *Placement) trainerRank(node param.NodeID) int {
 	if _, own := slices.BinarySearch(p.reserved.trainers, node); own {
 		return -1
@@ -93,7 +103,7 @@ func (p *Placement) serverRank(node param.NodeID) int {
 }
 
 // limitWhileWaiting returns how many of the ready nodes may have work. It keeps a place for each reserved one that is
-// not ready yet. The spare would take that place otherwise, although it may be busy with another job.
+// not ready yet. An unreserved node would take that place otherwise, although it may be busy with another job.
 func (p *Placement) limitWhileWaiting(bound int, reserved []param.NodeID, ready func(*member) bool) int {
 	for _, node := range reserved {
 		if x := p.members.find(node); x != nil && !ready(x) && bound > 1 {

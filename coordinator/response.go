@@ -3,6 +3,15 @@ package coordinator
 // This file has the messages from nodes that the driver passes to Machine.Step. The apply method of each is in the file
 // of its subject, such as that of SnapshotResponse in checkpoint.go. Unless its comment says otherwise, a field Err is
 // why the order has failed, and nil after success.
+//
+// The orders that they answer are in order.go. These terms recur:
+//   - A manifest (plan.Manifest) describes a dataset: its files, rows, columns and fitted features. A listing is one
+//     that has little more than the files and their splits.
+//   - A unit (plan.Unit) is a piece of work on the data outside of rounds, such as some splits to scan or some shards
+//     to evaluate. Like a worker, it gets a new term whenever it is assigned.
+//   - A probe is a server's test of its access to the checkpoint location. It may also search for checkpoints.
+//   - A fence has a server raise a worker's term, so that it rejects the worker's former trainer.
+//   - A quarantined row is a bad one that is left out and reported.
 
 import (
 	"time"
@@ -29,7 +38,7 @@ type ScanResponse struct {
 	Train *plan.Manifest
 	// Test is that of the test data, or nil if the job has none.
 	Test *plan.Manifest
-	// Fit says that all rows have to be read before there is a plan.
+	// Fit says that the preprocessing has to be fitted to all rows before there is a plan.
 	Fit bool
 	// Listed says that the manifests are only listings, whose units are still to be scanned.
 	Listed bool
@@ -52,17 +61,18 @@ type FoundCheckpoint struct {
 	Checkpoint
 	// PlanHash identifies the plan under which it was written.
 	PlanHash string
-	// Scores is as in CommitCheckpointOrder.
+	// Scores are the validation scores of the epochs or trials up to then, from which a resumed job repeats its
+	// decisions.
 	Scores []Score
-	// Ranges is the number of its parts.
+	// Ranges is the number of ranges that it has.
 	Ranges int
 	// Optional says that it is of another run, or of a finished one, so a different plan is no error.
 	Optional bool
-	// Stream is as in CommitCheckpointOrder.
+	// Stream is a stream job's position and metrics, as the JSON of a streamMark. Other jobs have none.
 	Stream []byte
 	// Head is the manifest of the first rows of a stream, to which its features were fitted. It is nil for other jobs.
 	Head *plan.Manifest
-	// FirstFit is as in CommitCheckpointOrder.
+	// FirstFit has the results of the first fit of data.refit, if the checkpoint is of the second. Otherwise it is nil.
 	FirstFit *FirstFit
 
 	// Spec is the encoded job, with the settings that were chosen for it. Together with the following fields, it
@@ -76,7 +86,7 @@ type FoundCheckpoint struct {
 	Rounds param.Round
 }
 
-// SnapshotResponse is the response to SnapshotOrder.
+// SnapshotResponse is the response to SnapshotOrder, which has a server write its ranges for a checkpoint.
 type SnapshotResponse struct {
 	Checkpoint
 	// Parts describes what was written of each range, in an encoding that the coordinator only relays.
@@ -86,7 +96,8 @@ type SnapshotResponse struct {
 	Err    error
 }
 
-// CommitCheckpointResponse is the response to CommitCheckpointOrder.
+// CommitCheckpointResponse is the response to CommitCheckpointOrder, which completes a checkpoint whose ranges are all
+// written.
 type CommitCheckpointResponse struct {
 	Checkpoint
 	// Kept has the directories of the checkpoints that are left after pruning. It is nil if pruning failed.
@@ -96,13 +107,13 @@ type CommitCheckpointResponse struct {
 	Unreplicated string
 }
 
-// FitResponse holds the statistics that a trainer collected from a work unit.
+// FitResponse holds the result of a work unit. Despite its name it serves scanning and scoring as well as fitting.
 type FitResponse struct {
 	// Unit is the one that was read, with the term under which it was assigned.
 	Unit plan.Unit
-	// Merged has further units that Fit and Bad include.
+	// Merged has further units of the same trainer, whose results it has merged into Fit and Bad.
 	Merged []plan.Unit
-	// Fit has the encoded statistics, or the result of a unit of a scan or a task.
+	// Fit has the encoded statistics, or the result of a unit of a scan or of a scoring job.
 	Fit []byte
 	// Bad has the rows that are quarantined.
 	Bad []plan.BadRow
@@ -110,8 +121,8 @@ type FitResponse struct {
 	// speed.
 	Cached bool
 	Err    error
-	// Memory owns the bytes of Fit, if that is a merged partition of the categories. It must stay reachable while they
-	// are read.
+	// Memory owns the bytes of Fit, if that is a part of the merged counts of categories. They are valid only while the
+	// garbage collector can reach Memory.
 	Memory *scratch.Region
 }
 
@@ -124,7 +135,8 @@ type WorkerEnded struct {
 	Term param.Term
 	// Round is the round before which it has ended, or in which it has failed.
 	Round param.Round
-	// Released says that it has ended because of Order.Release.
+	// Released says that it has ended because the coordinator has asked it to (Order.Release): to move it, or to pause
+	// or end training early.
 	Released bool
 	// Spent is the time that it took under this term.
 	Spent param.WorkerTime
@@ -154,12 +166,13 @@ type SaveModelResponse struct {
 	ModelStatistics []float64
 	// Terms has the heaviest terms of each topic, as JSON that the coordinator does not read.
 	Terms []byte
-	// Comparison is the only result of SaveModelOrder.Compare.
+	// Comparison has the model's metrics beside those of the output's current version, for run.publish. It is the only
+	// result of SaveModelOrder.Compare.
 	Comparison *artifact.Comparison
 	Err        error
 }
 
-// PrepareResponse is the response to PrepareOrder.
+// PrepareResponse is the response to PrepareOrder, which has a trainer open the data.
 type PrepareResponse struct{ Err error }
 
 // CreateRangesResponse is the response to CreateRangesOrder.
@@ -180,7 +193,7 @@ type MoveRangeResponse struct {
 type ReplicateResponse struct {
 	// Range is the ID of the original.
 	Range param.RangeID
-	// View is that of the ReplicateOrder.
+	// View is the replica's serial number, from the ReplicateOrder.
 	View param.ReplicaView
 	Err  error
 }
@@ -279,6 +292,7 @@ type EpochTotals struct {
 	Rows int64
 	// Loss is the sum of their losses.
 	Loss float64
-	// Step is nil unless a full-batch method reports it.
+	// Step is the outcome of the epoch's pass, such as whether its step was accepted. It is nil unless a full-batch
+	// method reports it.
 	Step *Step
 }

@@ -2,6 +2,11 @@ package coordinator
 
 // This file collects the outcome of a job from the components of its Machine. The driver passes it to package report,
 // which makes report.json of it, and then calls ReleaseData.
+//
+// A manifest describes a dataset's files, rows and features. The sets of rows are train, holdout and test, and a
+// metric.Summary has the sums over one set from which its metrics follow. With data.refit a job has two fits: the first
+// holds rows out and is measured on them, and the second trains the saved model on all rows. A job is cut if
+// run.time_limit or run.cut ends it early. The phase Scanning is the one that users see as profiling.
 
 import (
 	"slices"
@@ -38,7 +43,8 @@ type Result struct {
 	Split *plan.SplitSummary
 	// Epochs is the number of whole epochs that the saved model was trained for.
 	Epochs int
-	// Trained is the number of epochs of this run, which is less if it was resumed.
+	// Trained is the number of epochs of this run, which is less if it was resumed. For a stream it is the fraction of
+	// Rows that this job has learned from.
 	Trained float64
 	// SHA256 is the hash of the saved parameters.
 	SHA256 string
@@ -141,12 +147,14 @@ func (t *trainingWorkflow) result() Result {
 	r.DataSHA256 = r.Train.SHA256
 	r.Rows = r.Plan.TrainRows
 	r.Quarantined = t.data.quarantined()
+	// Rows whose weights are counts were expanded into weighted copies, which the plan counts instead of the originals.
 	if e := r.Train.Expansion; e != nil {
 		r.Rows = e.TrainRows
 	}
 	for set, sum := range r.Summaries {
 		r.Unknown += sum.Unknown
-		if set == plan.SetTrain && sum.Rows < r.Plan.TrainRows { // a sample
+		// Only a sample of the training rows was evaluated.
+		if set == plan.SetTrain && sum.Rows < r.Plan.TrainRows {
 			r.Metrics[set]["rows"] = float64(sum.Rows)
 		}
 		name, value := selfcheck.StandardError(r.Plan, sum)
@@ -177,10 +185,13 @@ func (t *trainingWorkflow) result() Result {
 	return r
 }
 
-// selfCheckInput returns what package selfcheck needs to warn of a poor model.
+// selfCheckInput returns what package selfcheck needs to warn of a poor model. Exhausted says that a method that stops
+// at convergence (Method.Optimizer) has used up run.epochs. Fixed says that the job has run all of run.epochs, and that
+// no search, which would have an initialPlan, has chosen that number.
 func (t *trainingWorkflow) selfCheckInput() *selfcheck.Result {
 	j := t.job
 	epochs := t.stopping.epochs()
+	// All ranges count the same rows and losses. Their Tallies have an entry for each finished epoch.
 	first := t.ranges.status[0]
 	r := &selfcheck.Result{
 		Plan:          t.data.plan,
@@ -195,6 +206,7 @@ func (t *trainingWorkflow) selfCheckInput() *selfcheck.Result {
 	if t.firstFit != nil && t.firstFit.Train != nil {
 		r.FirstTrain = decodeSummary(t.firstFit.Train)
 	}
+	// The cut has come while the method was searching for the L2 strength by cross-validation.
 	if last := first.lastStep(); t.stopping.isCut() && last != nil && last.Fold > 0 {
 		return r // these losses leave out a fold, and so say nothing about that of all rows
 	}

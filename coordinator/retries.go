@@ -2,6 +2,10 @@ package coordinator
 
 // This file bounds how often a job tries again. A RetryCounter fails a job whose work is interrupted again and again at
 // the same point. A reopenRetry lets a stream job wait out an outage of its storage.
+//
+// recovery.go and the takeover, in which a new coordinator continues a job, count their interruptions here. A step is
+// whatever was interrupted: a worker, a unit of work on the data, or the whole job. The job has made progress if its
+// version, or its number of validation scores, is another than at the last interruption.
 
 import (
 	"fmt"
@@ -95,6 +99,7 @@ const retryGap = time.Minute
 // must not fail because its storage was briefly unavailable during a failover. A new job does not retry, so that the
 // user sees the error at once.
 func (r *reopenRetry) retries(node param.NodeID, err error) bool {
+	// A job is new if it has never entered the phase Training, and has had no earlier coordinator (incarnation 0).
 	_, trained := r.times[Training]
 	if r.patience == 0 || !trained && r.incarnation == 0 {
 		return false
@@ -109,5 +114,5 @@ func (r *reopenRetry) retries(node param.NodeID, err error) bool {
 	return r.now.Sub(r.first) < r.patience
 }
 
-// backsOff reports whether it is too early for the next attempt.
+// backsOff reports whether it is too early for the next attempt. Attempts are pollEvery, a second, apart.
 func (r *reopenRetry) backsOff() bool { return r.now.Sub(r.last) < pollEvery }

@@ -3,6 +3,13 @@ package coordinator
 // This file applies what nodes report while the rounds run: answers to fences, workers that have ended or were
 // rejected, and heartbeats. The rounds themselves never wait for the coordinator. The states of a worker that these
 // responses change are in workerset.go and workers.go.
+//
+// Machine.Step calls each apply method with the node that has sent the response. A worker is unassigned, fencing (the
+// servers raise its term), assigned, releasing (its trainer is to give it up after the current round, so that it can
+// move), or finished. The workflow's progress has two rounds: target, before which all workers end, and pause, an
+// earlier one at which they wait for a validation, or 0. A cut is a target that run.time_limit has brought forward. A
+// stall is the time from a failure until training has resumed. An error of the kind param.Full says that a node has
+// reached a limit, such as that of its memory.
 
 import (
 	"fmt"
@@ -12,7 +19,8 @@ import (
 	"parley/internal/param"
 )
 
-// apply assigns the workers whose terms all servers have raised. A server that rejects a fence counts as lost.
+// apply assigns the workers whose terms all servers have raised. A server that rejects a fence counts as lost. The job
+// fails instead if that has happened limits.Tries times since training last resumed, or if the server is full.
 func (f FenceResponse) apply(m *Machine, from *member) {
 	if f.Err != nil {
 		m.recovery.rejectedFences++
@@ -76,6 +84,7 @@ func isTransient(err error) bool {
 
 // apply records a heartbeat, and logs completed epochs and the end of a stall.
 func (p NodeProgress) apply(m *Machine, from *member) {
+	// A full node leaves the parameters intact, so they are still worth a checkpoint.
 	if param.KindOf(p.Err) == param.Full {
 		m.checkpoints.failAfterCheckpoint(p.Err)
 	} else if p.Err != nil { // after a panic, the node's ranges cannot be trusted
@@ -94,12 +103,15 @@ func (p NodeProgress) apply(m *Machine, from *member) {
 	}
 	for _, s := range p.Ranges {
 		m.ranges.updateStatus(from.Node, s)
-		m.idle = m.idle && s.Waited <= minReplicaWait // else maintainReplicas may have to drop the replica
+		// An idle machine skips most of its steps. If a range has waited long for its replica, they must run, since
+		// maintainReplicas may have to drop that replica.
+		m.idle = m.idle && s.Waited <= minReplicaWait
 	}
 	if m.data.plan == nil {
 		return
 	}
 	m.ranges.emitEpochs(m.data.plan.PerEpoch)
+	// A stall cannot be over while a worker has no trainer.
 	if m.workers.any(unassigned) || m.workers.any(fencing) {
 		return
 	}
@@ -126,7 +138,8 @@ func (r WorkerRejected) apply(m *Machine, from *member) {
 	})
 }
 
-// checkWorkers moves stalled workers to other trainers of the placement.
+// checkWorkers is called with each Tick. It moves workers to other trainers if they are stalled (they make no progress
+// on a live node) or overdue (their trainer has not released them in time).
 func (c *recovery) checkWorkers(p *Placement) {
 	if c.phase != Training || !slices.ContainsFunc(c.workers.all, func(w *worker) bool {
 		return c.workers.overdue(w) || c.workers.stalled(w)

@@ -3,6 +3,12 @@ package coordinator
 // This file has the last steps of the phase Fitting (see fit.go). Trainers read a sample of the rows, to compute their
 // scaling and the baseline for drift, or to tune the settings of a kind such as als in several rounds. Then the fitter
 // has the job planned.
+//
+// The fitter holds the manifests, which describe the datasets, in x.fitting. It has trainers do work as units: those of
+// plan.SetSample return plan.SampleStatistics, and that of plan.SetBaseline returns the baseline, the histograms with
+// which a model later detects drift. A featureFit that is concluding is not ended by fitter.advance, but here. A round
+// of tuning is no round of training: in it each of several trainers tries one setting on the sample, a trial.
+// x.background runs its first function outside the machine's step, and the second in a later step.
 
 import (
 	"cmp"
@@ -22,7 +28,9 @@ import (
 // baseline for drift. It is the last step of fitting, since it needs the final manifest.
 func (x *fitter) startSampling(train, test *plan.Manifest) {
 	x.begin(&featureFit{trainScan: train, testScan: test, concluding: true})
-	if x.job.Model.About().HasFeatures() && !x.job.Candidate { // drift is measured on features
+	// Drift is measured on features. A Candidate is a trial of the client's choice among drafts, of which only the
+	// predictions count.
+	if x.job.Model.About().HasFeatures() && !x.job.Candidate {
 		x.units.push(plan.SetBaseline, 0, 0)
 	}
 	if x.job.Model.About().Tunes {
@@ -33,8 +41,8 @@ func (x *fitter) startSampling(train, test *plan.Manifest) {
 	if !train.HasLargeTransform() {
 		return
 	}
-	// A large transform is slow to decode. An order without units lets the idle trainers do that, and parse their rows,
-	// while the sample is read.
+	// A large transform, the fitted preprocessing, is slow to decode. An order without units lets the idle trainers do
+	// that, and parse their rows, while the sample is read.
 	x.advance()
 	for _, node := range x.placement.readers() {
 		if x.units.on(node) == 0 {
@@ -50,6 +58,8 @@ func (x *fitter) startTuningRound() {
 	const maxUnits = 16
 	s := &x.fitting.sample
 	units := max(1, min(maxUnits, len(x.tuners())))
+	// Timed has the trainers return after each round, so that the clock can be checked. Last says that the time is up,
+	// and Cut is the trial before which run.cut ends the tuning, or 0.
 	round := plan.TuningRound{Units: units, Trials: s.trials, Timed: x.hasTimeLimit()}
 	round.Last = x.endsTuning(x.now.Sub(cmp.Or(s.began, x.started)))
 	s.began = x.now
@@ -125,7 +135,8 @@ func (x *fitter) sampled(set plan.Set, from *member, result []byte) {
 		}
 		return nil
 	}, func() {
-		if !found[0].Unfinished { // all units of a round agree on that
+		// Unfinished asks for another round of tuning. All units of a round agree on that.
+		if !found[0].Unfinished {
 			x.finishSampling(&found[0], s.baseline)
 			return
 		}
@@ -138,7 +149,10 @@ func (x *fitter) sampled(set plan.Set, from *member, result []byte) {
 	})
 }
 
-// finishSampling adds the results of sampling to the manifest, and plans the job.
+// finishSampling adds the results of sampling to the manifest, and plans the job. Besides the statistics for scaling,
+// these are what some jobs have: the expansion of rows whose weights are counts, the terms of an additive model, the
+// findings of a kind's Prepare hook, the trial at which tuning was cut short, and the result of a user's own model on a
+// probe batch.
 func (x *fitter) finishSampling(found *plan.SampleStatistics, baseline []byte) {
 	train, test := *x.fitting.trainScan, x.fitting.testScan
 	train.Statistics = found.Statistics
@@ -161,6 +175,7 @@ func (x *fitter) finishSampling(found *plan.SampleStatistics, baseline []byte) {
 // planJob plans the job over its final manifests. It first has a sample read if the manifest still lacks that, and is
 // called again afterwards.
 func (x *fitter) planJob(train, test *plan.Manifest) {
+	// From here on the job follows this release's training rules, also if an earlier release has submitted it.
 	x.job = x.job.Renewed()
 	if err := checkTransform(x.job, train); err != nil {
 		x.fail(err)
@@ -181,7 +196,9 @@ func (x *fitter) planJob(train, test *plan.Manifest) {
 // rows that are held out takes a few nanoseconds for each.
 const quickPlanRows = 1 << 24
 
-// planInBackground has the first plan of a large dataset made by a task, as the last step of fitting.
+// planInBackground has the first plan of a large dataset made by a task, as the last step of fitting. That plan is
+// passed on so that its counts of rows can be reused. choice.Shape first sets those settings of the kind that any plan
+// needs.
 func (x *fitter) planInBackground(train, test *plan.Manifest) {
 	x.begin(&featureFit{trainScan: train, testScan: test, concluding: true})
 	shaped, _ := choice.Shape(x.hooks, x.job, train)

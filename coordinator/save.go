@@ -2,6 +2,12 @@ package coordinator
 
 // This file runs the phase Saving, for training and stream jobs. The modelSaver derives from the final evaluation what
 // is stored with the model, and orders one node to collect the ranges and write it. That node's response ends the job.
+//
+// The evaluation has a metric.Summary for each set of rows (train, holdout, test): the sums from which its metrics
+// follow. The same SaveModelOrder has three other uses, which do not end the job. With Compare, the node measures the
+// model beside the output's current version, for run.publish. With MeasureOnly, it returns only the statistics of the
+// model of the first fit of data.refit, which is followed by a second fit on all rows. With Ahead, it begins to write
+// early. A member with Home is the coordinator's own node.
 
 import (
 	"cmp"
@@ -32,9 +38,10 @@ type modelSaver struct {
 	saver Member
 	// saved is its response, once the model is written.
 	saved SaveModelResponse
-	// trainers is SaveModelOrder.Trainers.
+	// trainers has the address of each worker's trainer, if the workers hold parts of the model, such as the users'
+	// vectors of als. Otherwise it is nil.
 	trainers []string
-	// measureOnly is SaveModelOrder.MeasureOnly.
+	// measureOnly says that the model is that of a first fit, and is not written.
 	measureOnly bool
 	// aheadSent says that saveAhead was called in this evaluation.
 	aheadSent bool
@@ -56,18 +63,21 @@ func (o *modelSaver) record(sums map[plan.Set]*metric.Summary) {
 		sums[plan.SetHoldout] = decodeSummary(o.firstFit.Holdout)
 		o.intervals = o.firstFit.Intervals
 	} else if held := cmp.Or(sums[plan.SetTest], sums[plan.SetHoldout]); held != nil && held.Residuals != nil {
-		// If no label is negative, no interval should reach below 0. The model's labels have LabelOffset subtracted.
+		// If the smallest label, Least, is not negative, no interval should reach below 0. Labels that are too far from
+		// 0 for float32 have LabelOffset subtracted, in Least and in the model.
 		var floor *float64
 		if train := o.data.train; train.Least != nil && float64(train.Least.Value)+train.LabelOffset >= 0 {
 			floor = new(0 - train.LabelOffset)
 		}
 		fit := conformal.Fit
+		// With a split by time, the held-out rows follow the training rows, so their residuals are those of a forecast.
 		if o.job.Data.Split.ByTime() && o.job.Model.PredictsMean() {
 			fit = conformal.FitForecast
 		}
 		o.intervals = fit(held.Residuals, floor)
 		held.Residuals = nil // the summary outlives the job
 	}
+	// An additive model may have a backtest: the errors of forecasts from several points within the training range.
 	if additive := o.data.train.Additive; additive != nil {
 		o.intervals = o.intervals.With(additive.Backtest)
 	}
@@ -170,6 +180,7 @@ func (s SaveModelResponse) apply(m *Machine, from *member) {
 	case m.model.comparing && s.Err != nil:
 		err := fmt.Errorf("measure the model for run.publish: %w", s.Err)
 		m.checkpoints.failAfterCheckpoint(m.errorAt(from.Node, err))
+	// A trainer has not delivered its part of the model. Evaluating again rebuilds that part.
 	case param.KindOf(s.Err) == param.NotOwner && m.model.trainers != nil && m.model.lostParts < m.limits.Tries:
 		m.model.lostParts++
 		m.logf("failure", from.Node, "write the model: %v; the model is evaluated again", s.Err)
@@ -181,6 +192,7 @@ func (s SaveModelResponse) apply(m *Machine, from *member) {
 	default:
 		m.model.saved = s
 		m.emit(Event{Kind: "saved", Node: from.Node, ModelSHA256: s.SHA256, Message: "model " + s.SHA256})
+		// If the job has checkpoints, one server marks them as those of a finished job.
 		var marker param.NodeID
 		if m.checkpoints.offReason == "" {
 			marker = m.ranges.servers[0]
@@ -196,8 +208,9 @@ func (m *Machine) Threshold() *float64 { return m.model.threshold.Value }
 // one.
 func (m *Machine) Intervals() *conformal.Calibration { return m.model.intervals }
 
-// LargestLabel returns artifact.Model.LargestLabel from Saving on. With an exposure or an offset, labels do not show
-// how large a prediction may be.
+// LargestLabel returns the largest numeric label of the training rows from Saving on, for artifact.Model.LargestLabel.
+// It is 0 if only a sample was evaluated. It is also 0 with an exposure or an offset, since labels then do not show how
+// large a prediction may be.
 func (m *Machine) LargestLabel() float64 {
 	train := m.model.sums[plan.SetTrain]
 	data := &m.model.job.Data

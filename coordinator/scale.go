@@ -1,6 +1,7 @@
 package coordinator
 
-// This file lets a user limit the nodes of a running job. placement.go applies the limits.
+// This file lets a user limit the nodes of a running job. The driver calls Scale on a user's request, and placement.go
+// applies the limits.
 
 import (
 	"cmp"
@@ -21,12 +22,14 @@ type NodeLimits struct {
 }
 
 // Scale limits the number of servers and trainers; 0 keeps a limit unchanged. Ranges and workers move as when nodes
-// join or drain, so there is no rollback and the model is the same. A limit may exceed the size of the cluster.
+// join or drain, so there is no rollback and the model is the same. A limit may exceed the size of the cluster. That is
+// also the only way to lift one. Neither number may be negative, and the driver rejects a request in which both are 0.
 func (m *Machine) Scale(now time.Time, servers, trainers int) {
 	m.now = now
 	if m.over() {
 		return
 	}
+	// These are the limits that the user has set before. A job's own choice of a single node (Gathered) ends here.
 	given := m.placement.bounds.ungathered()
 	next := NodeLimits{Servers: cmp.Or(servers, given.Servers), Trainers: cmp.Or(trainers, given.Trainers)}
 	if next == m.placement.bounds {

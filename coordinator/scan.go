@@ -1,8 +1,15 @@
 package coordinator
 
-// This file runs the phase Scanning, for training and scoring jobs (docs/adr/0010-scan-and-fit.md). One trainer, the
-// scanner, lists the files. Unless it returns the manifests at once, all trainers then scan the listing's splits as
-// work units, and a scanner assembles the manifests from their results.
+// This file runs the phase Scanning, which users see as profiling, for training and scoring jobs
+// (docs/adr/0010-scan-and-fit.md). Their workflows call advance. One trainer, the scanner, lists the files. Unless it
+// returns the manifests at once, all trainers then scan the listing's splits as work units, and a scanner assembles the
+// manifests from their results.
+//
+// A manifest describes a dataset: its files, splits, rows and columns. A listing is a manifest that has little more
+// than the files and their splits. A work unit is here a run of splits that one trainer scans, and the readers are the
+// trainers that the job's limits allow for that. Units of scanning, fitting and scoring all travel in Order.Fit
+// (fitOrder) and come back as a FitResponse, whose field Fit has the encoded result. So this file also has the method
+// that applies a FitResponse in all three phases.
 
 import (
 	"cmp"
@@ -19,7 +26,8 @@ type dataScan struct {
 	*jobContext
 	// units has the splits while all trainers scan them.
 	units *workUnitSet
-	// scanner is the trainer that lists the data or assembles its manifests, or "" if none does.
+	// scanner is the trainer that lists the data or assembles its manifests, or "" if none does. The Machine clears it
+	// when that node is lost.
 	scanner param.NodeID
 	// shared has the listings that all trainers scan, with their results so far. It is nil before and after that.
 	shared *ScanOrder
@@ -52,9 +60,11 @@ func (c *dataScan) advance(p *Placement) {
 	if c.phase != Scanning || c.shared == nil {
 		c.enter(Scanning)
 	}
+	// The scanner is one of the trainers that the job prefers, within its limit on their number.
 	trainers := limitNodes(p.bounds.Trainers, c.members.filter(couldTrain), nil, p.trainerRank)
 	if c.shared != nil {
 		trainers = p.readers()
+		// distribute sends the units that have no trainer, and returns true only once all units are done.
 		if !c.units.distribute(trainers, fitOrder) {
 			return
 		}
@@ -63,7 +73,7 @@ func (c *dataScan) advance(p *Placement) {
 	c.send(c.scanner, Order{Scan: cmp.Or(c.shared, &ScanOrder{})})
 }
 
-// share has all trainers scan the units of listings.
+// share has all trainers scan the units of listings. A node's capacity is the number and the speed of its cores.
 func (c *dataScan) share(train, test *plan.Manifest, readers []param.NodeID) {
 	capacities := buffer.Map(readers, c.members.capacityOf)
 	if len(readers) > 1 && areEqual(capacities) {
@@ -84,7 +94,9 @@ func (c *dataScan) share(train, test *plan.Manifest, readers []param.NodeID) {
 
 // joinParts returns the splits of a listing, with fewer parts of the files that are divided by rows if so many equal
 // cores would finish those sooner. The trainer that has listed the files knows no others, and has chosen parts of a
-// fixed size. If the cores cannot share these evenly, some wait, and later have to fetch rows for their workers.
+// fixed size. If the cores cannot share these evenly, some wait, and later have to fetch rows for their workers. A
+// split is part number Part of the Parts of its file, and ByRows says that these are equal ranges of a Parquet file's
+// rows. The splits change only if all are of that kind.
 func joinParts(listing *plan.Manifest, cores int) []plan.Split {
 	// partCost is the extra time of a part, as a share of the time of its whole file, since each part decodes the
 	// dictionaries of its row group again.
@@ -97,6 +109,7 @@ func joinParts(listing *plan.Manifest, cores int) []plan.Split {
 		}
 	}
 	best, least := listing.Splits, math.Inf(1)
+	// Each candidate divides the largest file into so many parts, and the others in proportion, rounded up.
 	for parts := 1; parts <= most; parts++ {
 		var splits []plan.Split
 		for _, s := range listing.Splits {
@@ -136,11 +149,14 @@ func (s ScanResponse) apply(m *Machine, from *member) {
 		m.fail(m.errorAt(from.Node, err))
 		return
 	}
+	// The first response says which version of each table, such as one of Delta Lake, was listed. Pin has the job read
+	// that version from now on.
 	if tables := plan.TablesOf(s.Train, s.Test); tables != nil && m.scan.shared == nil {
 		m.job = tables.Pin(m.job)
 		m.submitted = tables.Pin(m.submitted) // later writes to the tables do not affect the job
 	}
-	// Other trainers can then read the data without waiting for a process.
+	// For a user's own model, the scanner has started the user's program, which has described the model (Module). With
+	// that description in the job, other trainers can read the data without waiting for the program to start.
 	if program := s.Train.Program; program != nil {
 		m.job = m.job.WithModule(program.Module, program.CodeSHA256)
 	}
@@ -192,10 +208,13 @@ func (f FitResponse) apply(m *Machine, from *member) {
 		}
 		return
 	}
+	// The meter times the trainers to find slow ones (readspeeds.go). One that took results from its cache would make
+	// the others seem slow, so this pass is not measured.
 	if f.Cached {
 		m.units.meter = nil
 	}
 	m.units.finish(u)
+	// A trainer may merge the statistics of several of its units into one response, which finishes them all.
 	for _, merged := range f.Merged {
 		other := m.units.findHeld(merged, from.Node)
 		if other == nil || other.Set != u.Set { // a trainer loses the units of an order together

@@ -2,6 +2,11 @@ package coordinator
 
 // This file is the workflow of a job that applies a model instead of training one (docs/adr/0039-scoring-jobs.md). The
 // Machine calls it through the interface workflow, which describes most of its methods.
+//
+// Such a job is called a task. It predicts or evaluates in passes, which trainers plan: a plan.Pass has a number of
+// units, pieces of work that any trainer can run, and a state that the coordinator does not read. The units of a pass
+// are those of plan.SetPass, and planning the next one is the single unit of plan.SetNextPass. Both are sent in
+// Order.Fit and answered by a FitResponse, although nothing is fitted. A manifest describes a dataset's files and rows.
 
 import (
 	"encoding/json"
@@ -59,6 +64,7 @@ func (t *scoringWorkflow) handle(from *member, r Response) {
 
 // advance distributes the units of the pass, and has the next pass planned when all are done.
 func (t *scoringWorkflow) advance() {
+	// A task with NoRows needs only its model, so it skips the scan.
 	if t.phase != Scoring && t.job.Task.NoRows && t.members.any(isTrainer) {
 		t.enter(Scoring)
 	}
@@ -107,7 +113,8 @@ func (t *scoringWorkflow) finishUnit(u plan.Unit, from param.NodeID, result []by
 	}
 }
 
-// waitsFor names the trainers that have units, and what these do.
+// waitsFor names the trainers that have units, and what these do. The owner is whom the job waits for, and is
+// clusterOwner if it lacks a node.
 func (t *scoringWorkflow) waitsFor() (owner, why string) {
 	switch {
 	case t.phase == Waiting:

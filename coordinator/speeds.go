@@ -2,6 +2,12 @@ package coordinator
 
 // This file rebalances a running job when one trainer turns out to be slower than its cores suggest. The
 // trainingWorkflow has it measure with each Tick. readspeeds.go does the same for the phases before training.
+//
+// A pass is one epoch of a full-batch method, in whose first round the workers compute on all their rows. A trainer's
+// share is its number of workers. Its capacity (capacity.go) is its number of cores and their speed, relative to the
+// fastest node's. For n workers it takes capacity.time(n) = max(n, cores) / cores / speed, in multiples of the time
+// that a core of speed 1 takes for one worker. sharesOf finds the shares that minimize the longest of these times, the
+// makespan. Placement follows member.speed, whereas member.latestSpeed is only reported.
 
 import (
 	"fmt"
@@ -78,7 +84,8 @@ type passReading struct {
 	workers int
 	// passes is the number of passes that the job had finished there.
 	passes int64
-	// busy is WorkerStatus.Busy at that point.
+	// busy is how long the trainer had computed by then, for all its workers, since they were assigned
+	// (WorkerStatus.Busy).
 	busy time.Duration
 }
 
@@ -207,6 +214,8 @@ func (s *speedMeter) rebalance(trainers []param.NodeID, seconds map[param.NodeID
 		if held[i] == 0 { // it keeps the speed that it had last
 			continue
 		}
+		// own is the seconds for which one core of this trainer computes a worker's pass. The least of them becomes
+		// unit.
 		own := seconds[node] / capacity{cores: capacities[i].cores, speed: 1}.time(held[i])
 		capacities[i].speed = 1 / own
 		if unit == 0 || own < unit {
@@ -230,8 +239,10 @@ func (s *speedMeter) rebalance(trainers []param.NodeID, seconds map[param.NodeID
 			subject, recovery = node, factor
 		}
 	}
+	// teamCost has the shares allow for the time of sending the workers' sums.
 	shares := sharesOf(capacities, len(s.workers.all), s.workers.teamCost)
 	loading := 0.0 // the longest time for which a trainer would load the rows of its new workers
+	// Replay is the fraction of each past epoch's work that a worker repeats when it moves, as for boosted trees.
 	passesOfMove := movePasses + float64(s.data.plan.Job.Method().Replay*float64(passesDone))
 	for i, c := range capacities {
 		loading = max(loading, passesOfMove*c.time(max(0, shares[i]-held[i])))

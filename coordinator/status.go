@@ -2,6 +2,10 @@ package coordinator
 
 // This file assembles the Status of a job from the components of its Machine. The driver sends it to commands and to
 // the web UI, and stores the last one of a job that has ended.
+//
+// The progressive loss is the mean loss of rows as they are trained on, each computed before the update that it causes.
+// A takeover is the time in which a new coordinator waits for the nodes to report. The Machine's wait (waits.go) says
+// whom the job waits for, and the embedded Outlook (outlook.go) has the job's progress and the time left.
 
 import (
 	"encoding/json"
@@ -14,11 +18,11 @@ import (
 // Status is the state and progress of a job, as shown to users.
 type Status struct {
 	Outlook
-	// Activity is nil unless the job is at work.
+	// Activity says what the job is doing, and how far that has come. It is nil unless the job is at work.
 	Activity *JobActivity `json:"-"`
 	// Method is the optimizer or training method, once it is chosen.
 	Method string `json:",omitempty"`
-	// Phase is the current one, or the one in which the job has ended.
+	// Phase is the current one. For a job that is over it is Done, Failed or Stopped.
 	Phase Phase
 	// Owner says whom the job waits for: usually the names of nodes, or "cluster" if it lacks a node.
 	Owner string
@@ -93,6 +97,7 @@ func (m *Machine) Status(now time.Time) Status {
 		s.Why += ", and waits for the store: " + s.Store
 	}
 	if (m.phase == Training || m.phase == Recovering) && m.takeover == nil && s.Owner != clusterOwner {
+		// A workflow gives no reason of its own while the job only waits for rounds.
 		_, why := m.flow.waitsFor()
 		s.InRound = why == "" && m.ranges.moving == nil
 	}
@@ -126,10 +131,12 @@ func (m *Machine) describeRounds(s *Status, now time.Time) {
 	if m.over() && param.Round(s.Version)%p.PerEpoch == 0 {
 		s.Epoch = int(param.Round(s.Version) / p.PerEpoch)
 	}
+	// All ranges count the same rows and losses. Their Tallies have an entry for each finished epoch.
 	first := m.ranges.status[0]
 	s.Rows = first.Rows
 	s.Loss = first.runningLoss()
-	// Report the last completed epoch: whether a step is accepted is known only at the end of its epoch.
+	// These methods show the last completed epoch. With LossAtEnd the loss is known only then, and a full-batch
+	// Optimizer knows only then whether it accepts its step.
 	if method := m.job.Method(); method.LossAtEnd || method.Optimizer {
 		s.Loss = first.lastLoss()
 		if len(first.Tallies) == 0 {
@@ -147,10 +154,12 @@ func (p *Placement) riskWarning() string {
 	switch {
 	case p.over() || p.data.plan == nil:
 		return ""
-	case b.offReason != "" && p.job.Run.Checkpoint.Interval() > 0: // else the job wants none, as the trials of a search
+	// offReason says why there are no checkpoints. That is no risk to warn of if the job has asked for none.
+	case b.offReason != "" && p.job.Run.Checkpoint.Interval() > 0:
 		return "no checkpoints: " + b.offReason
 	case b.lastError != "":
 		return "the last checkpoint failed: " + b.lastError
+	// run.replicas asks for replicas, and there is no second server for them.
 	case p.phase == Training && p.lacksServers():
 		return noReplicasWarning
 	}

@@ -3,6 +3,19 @@ package coordinator
 // This file is the workflow of a stream job, which the Machine calls through the interface workflow. Its parts are in
 // streamstart.go (beginning or resuming), streamsource.go (cutting segments), streamstep.go (learning from them),
 // streamrun.go (the position and its checkpoints), publish.go and streamreport.go.
+//
+// These terms recur:
+//   - The head is the first rows of the stream. The features are fitted to it, and only then is there a plan.
+//   - To cut a segment is to fix where it ends in the source. A logged segment is pending until it is fully learned.
+//   - A mark (streamMark) is the coordinator's part of a checkpoint: the position in the stream, and the metrics.
+//   - A publication makes the current model the next version in the output. In its stage staging, a server collects the
+//     model from the ranges.
+//   - The lag is how far the source was ahead of the last segment: Behind can be read, whereas the rest of Total cannot
+//     yet.
+//
+// The embedded streamRun has the state: Log; learned, the progress before the current step; until, the round at which
+// the workers end; and failure, an error that ends the job once what it has learned is saved. The source's field last
+// says that the final segment of a finite job is in the log.
 
 import (
 	"cmp"
@@ -41,6 +54,8 @@ type streamWorkflow struct {
 // newStreamWorkflow returns the workflow, and adapts the shared components to a job that cannot start over.
 func newStreamWorkflow(p jobParts) *streamWorkflow {
 	run := &streamRun{jobParts: p, settings: p.job.Public().StreamSettings(), marks: map[param.Version][]byte{}}
+	// A new coordinator begins with the job as it is now, errors say where in the stream they occurred, the job cannot
+	// run without checkpoints, and errors of the storage are retried as long as a lost trainer would be waited for.
 	p.restartJob = p.job
 	p.annotate = run.withOffsets
 	p.checkpoints.required = true
@@ -131,6 +146,7 @@ func (s *streamWorkflow) rewind() {
 	s.publish.abandon()
 	s.model.sums = nil
 	s.checkpoints.reprobe() // a server may have mounted the storage since
+	// Saved says that there has been a checkpoint. Start, the first position, is known only until then.
 	var mark streamMark
 	if c := s.checkpoints.newest(); c != nil {
 		mark, _ = decodeMark(s.marks[c.Version]) // it was decoded or encoded before
@@ -166,11 +182,13 @@ func (s *streamWorkflow) reload(p PersistentState, _ jobData) takeoverMode {
 	s.era = p.Era + 1
 	s.checkpoints.complete = p.Checkpoints
 	s.ranges.era = s.era
+	// The upper bits of a term count the job's coordinators, so these terms exceed those of all earlier ones.
 	s.workers.minTerm = param.Term(s.incarnation) << termBits
 	return replayLog
 }
 
-// waitsFor names the node or the source that the job waits for. While rounds run, it leaves that to the Machine.
+// waitsFor names the node or the source that the job waits for. While rounds run, it leaves that to the Machine. owner
+// is whom it waits for, and why a phrase with that subject.
 func (s *streamWorkflow) waitsFor() (owner, why string) {
 	c := &s.source
 	source := job.Shown(s.job.Data.Train.Path)
@@ -209,8 +227,10 @@ func (s *streamWorkflow) waitsFor() (owner, why string) {
 // dispatchResponse passes a response to the part that has asked for it, and ignores one that is no longer awaited.
 func (s *streamWorkflow) dispatchResponse(from *member, r StreamResponse) {
 	switch {
+	// This is an interim report: the node has met an error, and retries the order.
 	case r.Waiting:
 		s.source.noteWaiting(s.now, from.Node, r.Err)
+	// A trainer has scored one worker's rows of the current step.
 	case r.Unit != nil:
 		s.stepScored(from, r)
 	case s.source.request.answeredBy(from, r):
@@ -226,7 +246,8 @@ func (s *streamWorkflow) dispatchResponse(from *member, r StreamResponse) {
 	}
 }
 
-// train takes the steps of a stream job in the phase Training.
+// train advances a stream job in the phase Training. Between two steps it lets the publisher work, and begins a
+// checkpoint if one is due.
 func (s *streamWorkflow) train() {
 	s.source.cutAhead()
 	if s.step != nil {
@@ -246,7 +267,7 @@ func (s *streamWorkflow) train() {
 	}
 }
 
-// isEnding reports whether no more steps follow.
+// isEnding reports whether no more steps follow. A job with a stopReason has been told to end with its next checkpoint.
 func (s *streamWorkflow) isEnding() bool {
 	return s.checkpoints.stopReason != "" || len(s.pending()) == 0 && (s.source.last || s.failure != nil)
 }

@@ -3,6 +3,11 @@ package coordinator
 // This file guards the publications of a stream job against bad data. A model that keeps learning soon fits corrupt
 // rows too, and then passes run.publish.require again. The publisher (publish.go) calls these checks to flag such a
 // model, and to log the warnings of an endless job.
+//
+// The candidate is the model that is about to be published, and p.versions are the published ones that are still kept,
+// oldest first. A version's Rows counts all rows that it has learned from, and its Began identifies its lineage: the
+// run of checkpoints and versions since the last start from scratch or rollback. A window is a run of consecutive rows,
+// with the metrics that they got before they were learned from. A requirement bounds one metric, as in "auc > 0.8".
 
 import (
 	"cmp"
@@ -21,6 +26,8 @@ import (
 // version is kept to roll back to. Jobs with data.test are not checked.
 func (p *publisher) checkAdaptation() {
 	last := p.newest()
+	// With test data, the requirements are checked on rows that the stream cannot corrupt. A version of another lineage
+	// says nothing about the rows of this one.
 	if p.job.Data.Test != nil || !last.Began.Equal(p.run.Lineage) {
 		return
 	}
@@ -53,6 +60,8 @@ func (p *publisher) adaptationWarning(version int, evidence string) string {
 func (p *publisher) failedWindowAfter(rows int64) string {
 	s := p.run
 	for _, w := range s.learned.Windows {
+		// Windows count rows from the start of the lineage. A version also counts Init.Rows, those of the model that
+		// the lineage was warm-started from.
 		first := s.history.Init.Rows + w.FirstRow
 		for _, r := range p.job.Run.Publish.Requirements() {
 			if first >= rows && clearlyFails(r, w) {
@@ -76,7 +85,9 @@ func clearlyFails(r require.Requirement, w artifact.StreamWindow) bool {
 	return known && value-r.Bound > margin*math.Abs(r.Bound)
 }
 
-// announceWarnings emits each kind of warning once, since a job that goes on has no final report to show them.
+// announceWarnings emits each kind of warning once, since a job that goes on has no final report to show them. They are
+// about the stream's head, to which the features were fitted, about changes of the stream since then, and about where
+// it was read from.
 func (p *publisher) announceWarnings() {
 	for _, w := range slices.Concat(p.data.train.Warnings, p.run.outgrownHead(p.test), p.run.historyWarnings()) {
 		if !slices.Contains(p.warned, w.Code) {

@@ -2,6 +2,14 @@ package coordinator
 
 // This file records where a stream's model came from, and lets parley model rollback edit a stream's checkpoint while
 // no job runs.
+//
+// A stream job publishes its models as numbered versions in its output. A rollback is here the user's return to such a
+// version, and not the recovery from a lost server. The job reads the history when it resumes (streamstart.go).
+//
+// A checkpoint's mark has the job's Progress. Its Position is where the next segment, a run of the stream's rows,
+// begins in the source. If that segment is partly learned, Entry describes it, and Shards and Begun count its shards
+// and rows that are learned. Otherwise Entry is nil. Total counts what the lineage has learned from, and Hash is
+// chained over its segments.
 
 import (
 	"encoding/json"
@@ -50,6 +58,7 @@ func (s *streamRun) applyHistory(h streamHistory) {
 // historyWarnings returns the warnings about where the stream was read from.
 func (s *streamRun) historyWarnings() (all []param.Warning) {
 	h := s.history
+	// No start is the same as "earliest".
 	if start := s.job.Data.Train.Start; start != "" && start != h.Start && (start != "earliest" || h.Start != "") {
 		all = append(all, param.Warningf("stream_start_ignored", "data.train.start %s has no effect, because the job "+
 			"continues from its checkpoints: to skip rows, use parley model rollback --start; to begin anew, "+
@@ -67,7 +76,7 @@ type StreamCheckpoint struct {
 	head []byte
 }
 
-// DecodeStreamCheckpoint decodes checkpoint.Manifest.Extra.
+// DecodeStreamCheckpoint decodes checkpoint.Manifest.Extra, the field of a checkpoint's manifest that has this part.
 func DecodeStreamCheckpoint(extra []byte) (*StreamCheckpoint, error) {
 	var x streamjob.CheckpointExtra
 	if err := json.Unmarshal(extra, &x); err != nil {
@@ -115,7 +124,8 @@ func (c *StreamCheckpoint) SkipTo(position segment.Position) {
 	p.Position = position
 }
 
-// WarmStart makes c the checkpoint of round 0 of a job that starts from the weights of a version, at a position.
+// WarmStart makes c the checkpoint of round 0 of a job that starts from the weights of a version, at a position. report
+// is that of the version.
 func (c *StreamCheckpoint) WarmStart(version int, report *artifact.Report, position segment.Position) {
 	c.mark.History.Init = initialVersion{Version: version, SHA256: report.ModelSHA256, Rows: report.Rows}
 	c.mark.Progress = streamProgress{streamCursor: streamCursor{Position: position, Hash: report.DataSHA256}}

@@ -4,6 +4,17 @@ package coordinator
 // of rows. Each row is scored before it is learned from, so these metrics are those of unseen data. The streamWorkflow
 // adds each finished step, and each checkpoint stores the result as a streamMark, so the exported fields are a stored
 // format.
+//
+// A step covers some shards of one segment, a run of the stream's rows that the log has as a streamjob.Entry. "Scores"
+// are here a streamjob.Scored, which has sums over some rows:
+//   - Rows counts the usable rows, and Bad those that were left out (quarantined).
+//   - Summary has the sums from which the metrics follow, and Drift the histograms of the columns.
+//   - Unknown counts the values of features that the model has no parameters for.
+//   - Terms counts the words of text that were looked up in the vocabulary, and Dropped those that it lacks.
+//   - Changed names the columns that differ from the head, the first rows, to which the features were fitted.
+//   - Outliers describes the rows whose values were clipped, and History is what the rows add to Values.
+//
+// Drift is measured against the baseline, which has the head's histograms, by the population stability index (PSI).
 
 import (
 	"cmp"
@@ -96,7 +107,7 @@ const (
 	driftColumns = 10
 )
 
-// add counts a finished step.
+// add counts a finished step. step.order.Last says that it is the last one of its segment.
 func (p *streamProgress) add(step *streamStep, d *driftCounter) error {
 	p.Round = step.until
 	p.Shards += step.order.Shards
@@ -111,6 +122,7 @@ func (p *streamProgress) add(step *streamStep, d *driftCounter) error {
 	for _, r := range step.scored {
 		p.Values = p.Values.Plus(r.Scored.History)
 	}
+	// Older steps weigh less and less.
 	p.Values = p.Values.Decayed()
 	err := cmp.Or(d.add(&p.Open, &step.sum), addScores(&p.Total, &step.sum))
 	if p.Total.Rows <= d.headRows {
@@ -193,7 +205,8 @@ func withThreshold(j *job.Job, set plan.Set, s *metric.Summary) *metric.Summary 
 }
 
 // windowMetrics returns the metrics of a summary, plus the mean label and the mean prediction, where drift shows first.
-// offset is the manifest's LabelOffset, which is added back to the means of a regression.
+// offset is the manifest's LabelOffset, which was subtracted from labels that are too far from 0 for float32. It is
+// added back to the means of a regression.
 func windowMetrics(s *metric.Summary, offset float64) map[string]float64 {
 	m := metricsOf(s)
 	if s == nil || s.Weight == 0 {
@@ -221,11 +234,12 @@ func metricsOf(s *metric.Summary) map[string]float64 {
 
 // streamMark is the coordinator's part of a checkpoint, which is stored as JSON.
 type streamMark struct {
-	// Lineage is StreamState.Lineage.
+	// Lineage is when this line of checkpoints began, from scratch or by a user's rollback, and identifies it.
 	Lineage time.Time
-	// Settings are job.Job.StreamSettings. A job that continues must have the same.
+	// Settings are the job's keys that a job which continues must not change, with their values
+	// (job.Job.StreamSettings).
 	Settings map[string]string
-	// Rules is job.Run.Rules. 0 stands for firstStreamRules.
+	// Rules is the version of the training rules, job.Run.Rules. 0 stands for firstStreamRules.
 	Rules int `json:",omitempty"`
 	// Progress is what the checkpoint's parameters have learned.
 	Progress streamProgress
@@ -274,7 +288,7 @@ func (d *driftCounter) add(dst, src *streamjob.Scored) error {
 	return d.counter.Merge(&dst.Drift, &src.Drift)
 }
 
-// largest returns the columns that have drifted most.
+// largest returns the columns that have drifted most. Shift is the PSI, or 0 if chance explains it.
 func (d *driftCounter) largest(counts *drift.Counts) (all []artifact.ColumnDrift) {
 	if d.counter == nil || counts.Rows == 0 {
 		return nil

@@ -2,6 +2,17 @@ package coordinator
 
 // This file describes a stream job to users: its part of the Status, its Result, and its warnings. It changes nothing.
 // The Result serves the report of each published version, as well as that of a job that ends.
+//
+// The job scores each row before it learns from it. s.learned.Total has the sums over all rows, Windows the metrics and
+// drift of runs of consecutive rows, and Open the sums of the run that is not closed yet. These terms recur:
+//   - The head is the first rows of the stream, to which the features were fitted. Drift is measured against it, by the
+//     population stability index (PSI).
+//   - The lineage is the run of checkpoints and versions since the last start from scratch or user's rollback. It is
+//     identified by the time at which it began. Continued counts its rows that earlier jobs have learned from.
+//   - Pending segments are logged, but not fully learned. Begun counts the learned rows of the first of them.
+//   - The lag is how far the source was ahead of the last segment. Quarantined rows are bad ones that were left out.
+//   - A model is withheld if it fails run.publish.require, and the refusal says why. A version is adapted if it passes
+//     only because it has learned from rows on which an earlier one had failed (streamgate.go).
 
 import (
 	"cmp"
@@ -87,6 +98,8 @@ func (s *streamWorkflow) describe(x *Status, _ time.Time) {
 	x.Rows = s.rows()
 	x.Version = param.Version(s.learned.Round)
 	x.Loss = 0
+	// The loss is that of the open window if it has enough rows to judge by, or the only ones. Otherwise it is that of
+	// the latest closed windows.
 	if recent := s.learned.recent(); s.learned.Open.Rows >= minGateRows || recent.Rows == 0 && s.learned.Open.Rows > 0 {
 		x.Loss = s.learned.Open.Summary.MeanLoss()
 	} else {
@@ -195,6 +208,7 @@ func (s *streamRun) outgrownHead(test *metric.Summary) (all []param.Warning) {
 			"stream, so they have no scale, and their values are clipped: %s: start from scratch on recent rows",
 			strings.Join(names, ", ")))
 	}
+	// Terms counts the words of text that were looked up in the vocabulary, and Dropped those that it lacks.
 	head := fraction(at.HeadDropped, at.HeadTerms)
 	later := fraction(at.Total.Dropped-at.HeadDropped, at.Total.Terms-at.HeadTerms)
 	if later > head+moreDropped {
@@ -207,7 +221,8 @@ func (s *streamRun) outgrownHead(test *metric.Summary) (all []param.Warning) {
 		last = at.Windows[n-1]
 	}
 	drifted := ""
-	// The columns that have drifted most come first.
+	// The columns that have drifted most come first. Chance says that a PSI is not significant with so few rows, and
+	// Unseen counts the rows with a category that the head lacks.
 	for _, c := range last.Drift {
 		if c.PSI <= shifted || c.Chance || last.Rows < minGateRows {
 			break

@@ -3,6 +3,11 @@ package coordinator
 // This file has the log of a stream job's segments, and takes its checkpoints. A segment enters the log before it is
 // learned from, and leaves it when a checkpoint includes it. After a failure the job returns to its last checkpoint and
 // learns from the same logged segments again, so it gets the same model.
+//
+// A segment is a run of the stream's rows, which is learned in one or more steps. learned.Segment is the number of the
+// first one that is not fully learned, and learned.Hash is chained over all before it. learned.Entry is that segment if
+// it is partly learned, and otherwise nil. A mark (streamMark) is the coordinator's part of a checkpoint, and has
+// learned as of then. The head is the first rows of the stream, to which the features were fitted.
 
 import (
 	"encoding/json"
@@ -54,6 +59,8 @@ type StreamState struct {
 	Lineage time.Time `json:",omitzero"`
 	// Restart says that the job ignores the checkpoints of earlier jobs.
 	Restart bool `json:",omitempty"`
+	// Origin has the positions Start and End of the job in the stream, and the segment of its Head. End is nil for a
+	// job without an end.
 	streamjob.Origin
 	// Saved says that the lineage has had a checkpoint. Start and Head are nil then.
 	Saved bool `json:",omitempty"`
@@ -79,7 +86,7 @@ type logEntry struct {
 	streamjob.Entry
 	// Follows is the hash of all earlier segments, by which restore verifies that the entry continues a checkpoint.
 	Follows string
-	// bad has its first rejected messages. They are not persisted.
+	// bad has the first of its messages that could not be decoded into rows. They are not persisted.
 	bad []plan.BadRow
 }
 
@@ -135,7 +142,8 @@ func (q streamRequest) answeredBy(from *member, r StreamResponse) bool {
 	return q.node == from.Node && q.ticket == r.Ticket
 }
 
-// ticket returns a number that no other order of the job has had, under any coordinator.
+// ticket returns a number that no other order of the job has had, under any coordinator. Its upper bits are the
+// incarnation, the number of earlier coordinators.
 func (s *streamRun) ticket() uint64 {
 	s.tickets++
 	return uint64(s.incarnation)<<termBits | s.tickets
@@ -153,6 +161,8 @@ func (s *streamRun) ask(node param.NodeID, o StreamOrder) streamRequest {
 func (s *streamRun) checkpoint(needed bool) (saved bool) {
 	b := s.checkpoints
 	version := param.Version(s.learned.Round)
+	// Nothing is unsaved. A checkpoint is urgent if nodes wait for one before they leave, and these need wait no
+	// longer.
 	if c := b.newest(); version == 0 || c != nil && c.Version == version {
 		b.savedUntil = s.now
 		if b.urgent() {
@@ -162,6 +172,8 @@ func (s *streamRun) checkpoint(needed bool) (saved bool) {
 	}
 	since := s.now.Sub(b.lastEnded)
 	due := needed || b.urgent() || since >= s.job.Run.Checkpoint.Interval() || len(s.Log) >= logForCheckpoint
+	// A checkpoint waits for the one before it, for the move of a range, for a failover to a replica, and for a pause
+	// after an error.
 	if !due || b.running != nil || s.ranges.moving != nil || s.ranges.anyPromoting() ||
 		b.lastError != "" && since < pollEvery {
 		return false

@@ -2,6 +2,11 @@ package coordinator
 
 // This file reads ahead in a stream. It asks one trainer at a time to cut the next segment, appends the answer to the
 // log (streamrun.go), and has the other trainers prefetch its rows. The streamWorkflow calls it during training.
+//
+// A segment is a run of the stream's rows. To cut one is to fix where it ends in the source and to count its rows, so
+// that it can be read again with the same result. A logged segment is pending until it is fully learned. Of the shared
+// streamRun, End is the position at which a finite job (run.until: now) ends, and nil for an endless one, and failure
+// is an error that ends the job once what it has learned is saved.
 
 import (
 	"fmt"
@@ -74,7 +79,8 @@ func (c *streamSource) noteAvailable() {
 	c.waiter = ""
 }
 
-// cutAhead has the next segment cut while the one before it is learned from.
+// cutAhead has the next segment cut while the one before it is learned from. It does nothing once the job is to end, as
+// it is with a stopReason.
 func (c *streamSource) cutAhead() {
 	s := c.run
 	if c.request.open() || c.last || s.failure != nil || c.checkpoints.stopReason != "" || c.now.Before(c.next) ||
@@ -92,6 +98,7 @@ func (c *streamSource) cutAhead() {
 // failed reports whether a response is an error, and then schedules a retry or the end of the job.
 func (c *streamSource) failed(from *member, r StreamResponse) bool {
 	s := c.run
+	// The first node that reads the source determines where a finite job ends.
 	if r.Origin.End != nil {
 		s.End = r.Origin.End
 	}
@@ -122,9 +129,12 @@ func (c *streamSource) segmentCut(from *member, r StreamResponse) {
 	s := c.run
 	cut := r.Entry.Segment
 	c.last = cut.Last
+	// The source has nothing more to read at the moment.
 	if cut.Empty() || cut.Lag.Behind == 0 && s.End == nil {
 		c.next = c.now.Add(pollEvery)
 	}
+	// An empty segment is logged only if it records a gap, where the source had deleted rows. A job that has caught up
+	// makes no progress, so unrelated failures must not add up against it.
 	if cut.Empty() && len(cut.Skipped) == 0 {
 		if len(s.pending()) == 0 {
 			c.recovery.resetRetries()
@@ -147,6 +157,7 @@ func (c *streamSource) checkTimeout() {
 	if c.job.Run.Until != job.UntilNow || c.err == nil {
 		return
 	}
+	// The timeout is that for a job's first nodes, or that for a lost trainer if the source has responded before.
 	limit := c.limits.Start
 	if c.reached {
 		limit = c.limits.Trainer

@@ -3,6 +3,16 @@ package coordinator
 // This file begins a stream job, in the phase Scanning. A server first searches the output for checkpoints. If there is
 // one of the newest lineage (see streamHistory), the job resumes from it. Otherwise a trainer fits the features to the
 // first rows of the stream, its head. Both ways end in prepare, which makes the plan.
+//
+// streamWorkflow.advance calls open, and the responses come to probed and headFitted. These terms recur:
+//   - A lineage is the run of checkpoints and published versions since a start from scratch or a user's rollback. It is
+//     identified by the time at which it began. s.Lineage is zero until the job has one, and s.Saved says that it has
+//     had a checkpoint. s.Restart has the job ignore those of earlier jobs.
+//   - A mark is the coordinator's part of a checkpoint: its lineage, the job's settings and its position in the stream.
+//   - The probe is the order by which a server, the probeWriter, tests the checkpoint location and searches it.
+//   - The Origin has the positions Start and End of the job in the stream, and the segment of its Head. The trainer
+//     determines those that are nil.
+//   - A manifest describes the rows of the head and their fitted features. An endless job has run.until: forever.
 
 import (
 	"cmp"
@@ -44,6 +54,7 @@ func (s *streamWorkflow) open() {
 	switch servers := s.placement.wantedServers(); {
 	case s.failure != nil:
 		s.fail(s.failure)
+	// The storage has just failed, and it is too early to retry.
 	case s.reopen.backsOff():
 	case !s.checkpointsSearched && b.probeWriter == "" && len(servers) > 0:
 		servers[0].storage = storageProbing
@@ -80,6 +91,9 @@ func (s *streamWorkflow) headFitted(from *member, r StreamResponse) {
 		s.Start = r.Origin.Start // pin the position, or "latest" would advance while the job waits for rows
 		source += ", from data.train.start on,"
 	}
+	// There is no manifest if the head has too few rows. Segment.Last says that a finite job has reached its end,
+	// Rejected counts the messages that could not be decoded, and CaughtUp says that the source has no further rows
+	// now.
 	switch head := r.Manifest; {
 	case head == nil && r.Entry.Segment.Last:
 		s.failure = param.Errorf(param.Invalid, "data.train: %s has no rows%s: wait until it has some, "+
@@ -119,6 +133,7 @@ func (s *streamWorkflow) lacksClass(head *plan.Manifest) bool {
 func (s *streamWorkflow) prepare(from *member, head *plan.Manifest) {
 	err := checkManifest(head)
 	if err == nil {
+		// The transform, which turns raw rows into features, gets the rules of this job's data.quality.
 		own := *head
 		own.Transform, err = fitting.WithQuality(head.Transform, s.job.Data.Quality, head.Names)
 		head = &own
@@ -136,6 +151,7 @@ func (s *streamWorkflow) prepare(from *member, head *plan.Manifest) {
 	if !s.planner.planFor(head, nil, nil, profile) {
 		return
 	}
+	// This creates the coordinator's view of the ranges and the workers.
 	s.planner.partition(s.workers.minTerm)
 	s.enter(Preparing)
 	if err := s.job.CheckRequirements(); err != nil {
@@ -216,6 +232,7 @@ func (s *streamWorkflow) chooseCheckpointsOf(lineage time.Time,
 	b.complete = nil
 	for _, f := range found {
 		if mark, err := decodeMark(f.Stream); err == nil && f.Head != nil && mark.Lineage.Equal(lineage) {
+			// A checkpoint replaces those before it in the list that have the same or a later version.
 			b.dropAfter(f.Version - 1)
 			b.complete = append(b.complete, f.Checkpoint)
 			s.marks[f.Version] = f.Stream

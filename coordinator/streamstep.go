@@ -3,6 +3,12 @@ package coordinator
 // This file runs one step of a stream job, which covers some shards of a logged segment. Trainers first score the rows
 // with the current model, as one work unit for each worker. Then the workers run the step's rounds on the same rows,
 // and the scores are added to the job's progress. streamWorkflow.train calls it.
+//
+// A segment is a run of the stream's rows, and is pending until it is fully learned. A step's order.First is its first
+// shard within the segment. Scoring gives a streamjob.Scored, with the sums behind the metrics and the counts of rows.
+// Bad rows are left out and reported (quarantined), and a segment's Rejected messages, which could not even be decoded,
+// count as such. s.learned is the progress before the step. It groups the scores into windows of consecutive rows.
+// s.failure ends the job once what it has learned is saved.
 
 import (
 	"fmt"
@@ -35,6 +41,7 @@ type streamStep struct {
 func (s *streamWorkflow) beginStep(e logEntry) {
 	p := s.data.plan
 	step := p.NextStep(e.Number, e.Rows, s.learned.Shards, s.learned.Total.Rows, s.learned.Round)
+	// This is the plan of the step alone. Its rounds continue the numbers of those before it.
 	made, _ := p.ForStep(step)
 	s.step = &streamStep{
 		order:  streamjob.Step{Step: step, Entry: e.Entry},
@@ -43,6 +50,7 @@ func (s *streamWorkflow) beginStep(e logEntry) {
 		rows:   made.TrainRows,
 		scored: make([]*streamjob.Report, len(s.workers.all)),
 	}
+	// Trainers judge outliers by the recent values of their columns.
 	s.step.order.History = s.learned.Values
 	s.units.reset()
 	for i := range s.step.scored {
@@ -54,6 +62,7 @@ func (s *streamWorkflow) beginStep(e logEntry) {
 func (s *streamWorkflow) runStep() {
 	step := s.step
 	for _, x := range s.members {
+		// Each trainer that has opened the data is told the step once, before any order that refers to it.
 		if x.trainer == prepared && x.step != step.ticket {
 			x.step = step.ticket
 			s.send(x.Node, Order{Stream: &StreamOrder{Order: streamjob.Order{Ticket: step.ticket, Step: &step.order}}})
@@ -63,6 +72,7 @@ func (s *streamWorkflow) runStep() {
 		score := func(units []plan.Unit) Order {
 			return Order{Stream: &StreamOrder{Order: streamjob.Order{Ticket: step.ticket, Score: units}}}
 		}
+		// distribute returns true only once all units are done.
 		if !s.units.distribute(s.placement.trainers(), score) || !s.beginRounds(step) {
 			return
 		}
@@ -85,11 +95,13 @@ func (s *streamWorkflow) stepScored(from *member, r StreamResponse) {
 		s.units.finish(u)
 		s.step.scored[u.Number] = &r.Report
 		return
+	// The source cannot be reached, so the step begins anew after a pause.
 	case param.IsUnavailable(r.Err):
 		s.source.noteWaiting(s.now, from.Node, r.Err)
 		s.retryAt = s.now.Add(pollEvery)
 	case param.KindOf(r.Err) == param.Diverged:
 		s.fail(s.errorAt(from.Node, r.Err))
+	// The error is transient, and the unit will be assigned again.
 	case s.units.failed(u, r.Err) == nil:
 		return
 	default: // the job saves what it has learned, drops the segments that it has not, and then fails
@@ -144,7 +156,8 @@ func (s *streamWorkflow) finishStep(step *streamStep) {
 	s.source.cutAhead()
 }
 
-// reportStep emits the events of a step's bad rows and skipped offsets, unless it is being repeated.
+// reportStep emits the events of a step's bad rows and skipped offsets, unless it is being repeated. Reported is the
+// round up to which there have been such events, and Examples counts the bad rows in them.
 func (s *streamWorkflow) reportStep(step *streamStep, bad []plan.BadRow) {
 	if step.until <= s.Reported {
 		return

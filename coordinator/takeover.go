@@ -3,6 +3,12 @@ package coordinator
 // This file lets a job outlive its coordinator. The driver stores Machine.State, and a restarted or newly elected
 // coordinator passes it to Recover. The new machine then waits for the nodes, and adopt.go continues from what they
 // report.
+//
+// This is called a takeover. The workflow chooses its mode: with adoptWork the workers and ranges stay where they are,
+// with startOver the job begins again, and with replayLog a stream job continues from its checkpoints. The manifests,
+// which describe the datasets, are stored apart from the state. A trial is one training run of the job's search for
+// hyperparameters (trials.go). The Timeline, with its slices of time and a lane for each node, is for the charts of the
+// job's web page.
 
 import (
 	"cmp"
@@ -22,7 +28,8 @@ import (
 type PersistentState struct {
 	// Phase is the one that the job was in.
 	Phase Phase
-	// Rules is the job.RunRules of a training job's plan. Releases up to 0.3.0 have stored none.
+	// Rules is the version of the training rules (job.RunRules) under which a training job's plan was made. Releases up
+	// to 0.3.0 have stored none.
 	Rules int `json:",omitempty"`
 	// Era counts how often the ranges have been made anew.
 	Era int
@@ -54,7 +61,8 @@ type PersistentState struct {
 	Scores []Score
 	// Trial says that the job is in a trial of its search.
 	Trial bool `json:",omitempty"`
-	// FirstFit is nil unless the job is in the second fit of data.refit.
+	// FirstFit is nil unless the job is in the second fit of data.refit, which trains again on all rows. It has the
+	// results of the first.
 	FirstFit *FirstFit `json:",omitempty"`
 	// Quarantined says that the bad rows have been logged.
 	Quarantined bool `json:",omitempty"`
@@ -184,10 +192,11 @@ func (m *Machine) State() PersistentState {
 // increase across restarts without being persisted.
 const termBits = 32
 
-// Recover returns the machine of a job whose coordinator was restarted. The machine waits
-// for the nodes to tell what they have of the job, and continues with that. If training
-// had not begun, or was that of a trial, the job starts over. If no node has anything of it, the whole cluster
-// was restarted, and the job goes back to its last checkpoint. A job in the queue stays there.
+// Recover returns the machine of a job whose coordinator was restarted. The machine waits for the nodes to tell what
+// they have of the job, and continues with that. If training had not begun, or was that of a trial, the job starts
+// over. If no node has anything of it, the whole cluster was restarted, and the job goes back to its last checkpoint. A
+// job in the queue stays there. It waits for limits.Takeover at most, or for limits.Return if replicas can stand in for
+// all absent nodes.
 func Recover(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now time.Time, s PersistentState,
 	train, test *plan.Manifest) *Machine {
 	return recoverWith(id, j, hooks, limits, now, s, jobData{train: train, test: test})
@@ -234,12 +243,15 @@ func recoverWith(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, no
 	}
 	m.enter(s.Phase)
 	m.times = s.Times
+	// This creates the coordinator's view of the ranges and the workers, with the lowest term that it may give out.
 	m.planner.partition(param.Term(m.incarnation) << termBits)
 	others := m.ranges.reload(s)
 	m.takeover.nodes = slices.Concat(s.Servers, s.Trainers, others)
 	b.complete = s.Checkpoints
 	b.offReason = s.Off
 	b.savedUntil = now
+	// The probe file, by which servers verify that they share the checkpoint location, is that of an earlier
+	// coordinator.
 	b.probeWritten = true
 	b.probeInherited = true
 	m.recovery.beginStall(now)
@@ -248,6 +260,7 @@ func recoverWith(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, no
 
 // Restart returns a new machine for the same job, as if the coordinator had been restarted.
 func (m *Machine) Restart(now time.Time) *Machine {
+	// restartJob is the job from before the settings were chosen that must be derived again, or nil.
 	j := cmp.Or(m.restartJob, m.job)
 	if m.submitted.Data.Refits() { // the second fit must not inherit the settings that were chosen for the first
 		j = m.submitted

@@ -4,6 +4,24 @@ package coordinator
 // trainingWorkflow calls watchTimeLimit with each Tick. The factors in the estimates are rough: too high a one leaves
 // time unused, and too low a one overruns the limit.
 //
+// A job may have these steps, each of which the limit can shorten:
+//   - Tuning (als): in the phase Fitting, trainers try settings on a sample. A round of tuning is one trial on each of
+//     several trainers, and no round of training (sample.go).
+//   - A search (fm and networks): the job itself runs trials, each a training run that holds out a fold and ends with
+//     its loss on that fold, and then trains the best candidate (trials.go). The searches of package runner are
+//     different: they submit a job for each trial.
+//   - Training, which ends early at a round called the cut, stopping.timeCut. stopping.boundary(r) is the first round
+//     from r on that can be one: the job must have done leastEpochs, after which it first has a model, and a full-batch
+//     method must be at the end of an epoch. stopping.lastRound is where training would end at the latest.
+//   - With data.refit, a second fit. A fit is here a whole run from scanning to evaluating. The first holds rows out to
+//     measure the model, and the second, in which firstFit is not nil, trains on all rows.
+//
+// Most training methods can be cut at any boundary. Two kinds cannot (kind.Method). One with ModelAtEnd (irls, for
+// model.inference) has no model before it has converged. One with FinishesOnRequest (lanczos, for lsi) needs some more
+// passes to turn its state into a model, so it is asked to finish in time. Apart from that, Optimizer marks the
+// full-batch methods that run until they converge, and VariableSize marks boosted trees, whose model grows with each
+// epoch.
+//
 // None of these decisions is stored while it is pending. A coordinator that takes the job over has the same deadline,
 // and decides again.
 
@@ -20,12 +38,13 @@ import (
 // trainingWorkflow has one for each fit. The estimates also serve the status of a job without a time limit.
 type timeBudget struct {
 	jobParts
-	// stopping is the workflow's. The budget sets its timeCut.
+	// stopping is the workflow's, and knows the round at which training ends. The budget sets its timeCut.
 	stopping *earlyStopping
 	// fitter is the workflow's, and knows how long tuning has taken.
 	fitter *fitter
 
-	// rounds measures how fast the version of the ranges grows.
+	// rounds measures how fast the version of the ranges grows. Its secondsEach is the time of a round, or 0 while that
+	// is unknown.
 	rounds pace
 	// trialBegan is when the current trial of a search was first seen, and zero between trials.
 	trialBegan time.Time
@@ -39,7 +58,8 @@ func (b *timeBudget) beginTrial() {
 	b.trialBegan = time.Time{}
 }
 
-// secondsLeft returns the time until the limit of a job that has one. Its time in the queue does not count.
+// secondsLeft returns the time until the limit of a job that has one. Its time in the queue does not count. Spent is
+// the part of the limit that the command had used before it submitted the job.
 func (d *jobContext) secondsLeft() float64 {
 	return (d.submitted.Run.Limit() - d.submitted.Spent - elapsed(d.started, d.now)).Seconds()
 }
@@ -55,17 +75,20 @@ func (t *trainingWorkflow) watchTimeLimit() {
 		t.fail(t.budget.limitError())
 	case t.inTrial() && t.phase == Training:
 		if t.budget.endsSearch() {
+			// This score abandons the trial, and ends the search with the best of the earlier ones.
 			t.nextTrial(skippedTrial)
 		}
 	case t.job.Method().FinishesOnRequest:
 		t.budget.askToFinish()
+	// The job is working while it trains, or validates between two epochs.
 	case !t.inTrial() && t.working() && !t.job.Method().ModelAtEnd:
 		t.budget.limitRounds()
 	}
 }
 
 // lacksModel reports whether the job has not come far enough to be worth saving. A second fit always goes on, since
-// failing would lose the first too.
+// failing would lose the first too. The model of a trial is never saved. loggedEpochs is the number of epochs that are
+// complete.
 func (b *timeBudget) lacksModel() bool {
 	switch {
 	case b.firstFit != nil:
@@ -94,8 +117,8 @@ func (b *timeBudget) limitError() error {
 
 // endsSearch reports whether a search must end now, to leave time for training its best candidate.
 func (b *timeBudget) endsSearch() bool {
-	// finalPerTrial is the time of that training, relative to a trial. It has a quarter more rows, and the rest is a
-	// margin.
+	// finalPerTrial is the time of that training, relative to a trial. It has a quarter more rows than a trial that
+	// holds out one fold of five, and the rest is a margin.
 	const finalPerTrial = 1.3
 	b.trialBegan = cmp.Or(b.trialBegan, b.now)
 	b.longestTrial = max(b.longestTrial, b.now.Sub(b.trialBegan).Seconds())
@@ -131,6 +154,7 @@ func (b *timeBudget) limitRounds() {
 	perRound := b.rounds.secondsEach()
 	// The holdout metrics of the first fit must hold for the second. That is so only if it is complete, or lacks at
 	// most the last quarter of its trees.
+	// So a second fit is cut only if it is of trees, and at least three quarters done.
 	if b.firstFit != nil && (!b.job.Model.About().VariableSize || 4*next < 3*b.stopping.lastRound()) {
 		return
 	}
@@ -138,17 +162,20 @@ func (b *timeBudget) limitRounds() {
 	halfway := float64(next+b.stopping.boundary(next+1))/2 - float64(at)
 	if next < b.stopping.lastRound() && float64(perRound*halfway)+b.secondsToFinish() >= b.secondsLeft() {
 		b.stopping.timeCut = next
+		// The workers keep running, and end before that round.
 		b.workers.releaseAt(next)
 	}
 }
 
 // askToFinish tells a method with kind.Method.FinishesOnRequest to finish, once the time left is just enough for that.
-// The request is repeated until the method has ended, since a worker may move to a trainer that has not had it.
+// The order is the one that cuts other methods, but this one takes its round as the time to begin finishing. The
+// request is repeated until the method has ended, since a worker may move to a trainer that has not had it.
 func (b *timeBudget) askToFinish() {
 	// A slow start must not end the job.
 	if b.phase != Training || b.secondsLeft() > b.submitted.Run.Limit().Seconds()/2 {
 		return
 	}
+	// FinishingWork is the time that finishing takes, in ordinary passes. PerEpoch is the number of rounds in a pass.
 	rounds := b.job.Model.FinishingWork() * float64(b.data.plan.PerEpoch)
 	if float64(rounds*b.rounds.secondsEach())+b.secondsToFinish() >= b.secondsLeft() {
 		b.workers.releaseAt(b.reachableRound())
@@ -180,10 +207,13 @@ func (b *timeBudget) secondsToFinish() float64 {
 	)
 	p := b.data.plan
 	k := b.job.Model.About()
+	// These are the rows to evaluate. A kind whose evaluation is costly measures only about MeasuredRows of the
+	// training rows, and for other kinds that is 0.
 	rows := min(p.TrainRows, cmp.Or(k.MeasuredRows, p.TrainRows)) + p.HeldOut
 	if b.data.test != nil {
 		rows += b.data.test.Rows
 	}
+	// rounds is the cost of evaluating as many rows as an epoch has, in rounds of training.
 	rounds := ofEpoch * float64(p.PerEpoch)
 	if k.VariableSize {
 		rounds += float64(ofAllTrees * float64(b.ranges.version()))
@@ -200,7 +230,8 @@ func (b *timeBudget) secondsToFinish() float64 {
 
 // limitStopping decides whether early stopping returns to its best epoch now, which means training again from the
 // checkpoint before it. wanted is what it would do without a time limit. If there is no time for the way back, the job
-// keeps its last model.
+// keeps its last model. stopping.best is the best epoch, from 1, and stopping.scores has an entry for each epoch so
+// far. The job also returns before it wants to, if this is its last chance.
 func (b *timeBudget) limitStopping(wanted bool) (returns bool) {
 	j := b.stopping
 	perEpoch := b.data.plan.PerEpoch
@@ -241,12 +272,14 @@ func (d *jobContext) secondsIn(p Phase) float64 {
 }
 
 // secondsOfRefit estimates the time of the second fit of data.refit, if the first goes on for some more seconds.
+// data.holdout is the fraction of the rows that the first holds out.
 func (b *timeBudget) secondsOfRefit(more float64) float64 {
 	first := elapsed(b.started, b.now).Seconds() + more
 	if from := float64(b.checkpoints.resumedFrom); from > 0 { // add the rounds before the job was resumed
 		first += b.secondsIn(Training) * from / max(1, float64(b.ranges.version())-from)
 	}
-	if b.job.Model.SettingsToKeep() != nil { // the search is not repeated
+	// A recommender (als) keeps the settings of its first fit, so the tuning is not repeated.
+	if b.job.Model.SettingsToKeep() != nil {
 		first = max(0, first-b.fitter.tuningTime.Seconds())
 	}
 	return first / (1 - b.job.Data.Holdout) // it also trains on the held-out rows
@@ -260,6 +293,8 @@ func (b *timeBudget) skipsRefit(more float64) bool {
 		const margin = 1.3 // trades skipping a fit that would end in time against overrunning the limit
 		needed = float64(margin * needed)
 	}
+	// The first fit was cut short itself: by the coordinator, or by a method that reports the round in which it was
+	// asked to finish. NoRefit is how run.cut repeats a run that has skipped the second fit.
 	cut := b.stopping.isCut() || b.ranges.status[0].outcome().Cut > 0
 	return cut || b.job.Run.GivenCut().NoRefit || b.hasTimeLimit() && more+needed > b.secondsLeft()
 }

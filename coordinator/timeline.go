@@ -2,6 +2,11 @@ package coordinator
 
 // This file records the course of a job for the charts of its web page: when each phase began, and how many rows were
 // learned from in each slice of time. The Machine records with each Tick. lanes.go adds what each node was doing.
+//
+// The workflow's progress has the cumulative rows and loss in learned. Its flag continued says that these include the
+// rows of earlier runs, and so they do under a restarted coordinator, whose incarnation is above 0. A trial is a
+// training run of the job's search for hyperparameters. m.finished has the final timeline of a job whose data is
+// released, or that had ended before a restart.
 
 import (
 	"cmp"

@@ -3,6 +3,11 @@ package coordinator
 // This file divides the time of each node into computing, transferring and waiting. Nodes report only their processor
 // time and the bytes of their network interface, so the time of transfers is an estimate. The usageMeter
 // (utilization.go) uses it for the report, the lanes and the diagnosis.
+//
+// A processUse is what the process of one node has used during the job, with its number of Cores and its linkMeter. It
+// works if it is a trainer or a server. Counters are one reading of its cumulative processor time and bytes, from a
+// heartbeat. The lanes show each node's time on the job's web page, and the diagnosis names what has limited the job's
+// speed. A "split" is here a division of time, and a "share" a fraction of it. A link is a node's network interface.
 
 import (
 	"time"
@@ -19,7 +24,8 @@ type usage struct {
 	// contended has the core seconds that the process has not used, while its machine had no idle cores either: other
 	// programs had them.
 	contended float64
-	// bytes are those of the link's busier direction, without those that it has carried while the cores were busy.
+	// bytes are those of the link's busier direction, without those that it has carried while the cores were busy. Such
+	// a transfer is hidden by the computing, and costs no time.
 	bytes float64
 }
 
@@ -116,6 +122,7 @@ func (t timeSplit) shares() *artifact.TimeShares {
 // bytes that computing has not hidden. On a fast network, a steady flow of small messages is its own peak, and would
 // seem to fill the link. But while the busiest node computes, the others wait for it and not for the network, so
 // transferring is limited to the rest of the span. That node is known to have computed for at least minBusiest of it.
+// minBusiest is a fraction from 0 to 1, and is 0 if the caller knows no more than the processor times.
 func splitTime(all []processUse, usageOf func(*processUse) usage, minBusiest float64) []timeSplit {
 	splits := make([]timeSplit, len(all))
 	var length, busiest, fastest float64
@@ -126,6 +133,7 @@ func splitTime(all []processUse, usageOf func(*processUse) usage, minBusiest flo
 		busiest = max(busiest, splits[i].computing)
 		fastest = max(fastest, all[i].link.speed())
 	}
+	// exposed is the seconds in which even the busiest node did not compute.
 	exposed := length - max(busiest, float64(minBusiest*length))
 	for i := range all {
 		s := &splits[i]
@@ -135,7 +143,8 @@ func splitTime(all []processUse, usageOf func(*processUse) usage, minBusiest flo
 	return splits
 }
 
-// busiestLink returns the link and direction with the most bytes, or nil if no trainer or server has moved any.
+// busiestLink returns the link and direction with the most bytes, or nil if no trainer or server has moved any. Its
+// Ratio is its bytes over the mean of the trainers and servers in that direction.
 func busiestLink(all []processUse) *artifact.LinkUse {
 	var top *processUse
 	var direction int

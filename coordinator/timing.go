@@ -2,6 +2,12 @@ package coordinator
 
 // This file reports how the workers of a job have spent their time, and finds one that delays the others. The driver
 // passes it on to users. It affects no placement.
+//
+// A worker's round has five steps (param.WorkerTime). Read lasts until its rows are there, Compute until it has its
+// contribution, and Push until all ranges have that. Wait then lasts until the first range answers from the next
+// version, which needs the other workers' contributions, and Pull until all ranges have answered. The search for a
+// straggler rests on rounds being barriers. With ssp or asp, workers wait less or not at all for each other, so it says
+// little.
 
 import (
 	"time"
@@ -16,7 +22,8 @@ type Timing struct {
 	PerEpoch param.Round
 	// Workers are in the order of their numbers.
 	Workers []WorkerTiming
-	// Utilization is nil if no node has been measured, and for streams.
+	// Utilization says how busy the nodes' cores and links were, and what has limited the job's speed. It is nil if no
+	// node has been measured, and for streams.
 	Utilization *artifact.Utilization `json:",omitempty"`
 }
 
@@ -53,7 +60,8 @@ type Straggler struct {
 	Waited time.Duration
 	// Share is Waited as a fraction of a round.
 	Share float64
-	// Excess is the step on which it spends the most time beyond the others: "read", "compute", "push" or "pull".
+	// Excess is the step on which it spends the most time beyond the others: "read", "compute", "push" or "pull". It is
+	// "" if there is no such step.
 	Excess string
 }
 

@@ -3,6 +3,20 @@ package coordinator
 // This file is the workflow of a job that trains on a dataset. The Machine calls it through the interface workflow,
 // which describes most of the methods here. They dispatch to the workflow's parts, each of which has a file of its own.
 // The file also chooses the checkpoints from which a job resumes.
+//
+// These terms recur:
+//   - A manifest describes a dataset: its files, rows and fitted features. The phase Scanning, which users see as
+//     profiling, makes the first one, and Fitting completes it. A unit is a piece of such work on the data.
+//   - A fit is a whole run from scanning to evaluating. With data.refit a first fit holds rows out, and a second one
+//     trains on all rows (refit.go).
+//   - A search is a series of training runs within the job, its trials, that choose hyperparameters (trials.go). The
+//     scores are the validation results of the trials, or else of the epochs under run.stop. They determine the plan
+//     and the last epoch, so checkpoints store them.
+//   - stopping.target is the round at which the workers end for now, and stopping.decided says that early stopping has
+//     settled on its best epoch. A cut is an earlier end that run.time_limit sets, and a pause a halt for validation.
+//   - The probe file is written by one server, so that the others can verify that they share the checkpoint location.
+//     That server also searches for checkpoints. A job that publishes (run.publish) adds versions to its output, and is
+//     usually run again and again.
 
 import (
 	"fmt"
@@ -33,7 +47,7 @@ type trainingWorkflow struct {
 	// refitSkipped says that the job ends with its first fit, despite data.refit.
 	refitSkipped bool
 
-	// seed has the initial weights from a checkpoint of a retired solver, or is nil.
+	// seed has the initial weights from a checkpoint of a solver that this release no longer has, or is nil.
 	seed *plan.Seed
 }
 
@@ -107,6 +121,8 @@ func (t *trainingWorkflow) handle(from *member, r Response) {
 	case CommitCheckpointResponse:
 		t.checkpoints.announce(from.Node)
 	case SaveModelResponse:
+		// The response to an order that has written the model never gets here. This one has compared the model with the
+		// output's current version, or has measured that of a first fit, or is an error.
 		if r.Comparison != nil {
 			t.compared(r.Comparison)
 			return
@@ -169,7 +185,8 @@ func (t *trainingWorkflow) reload(s PersistentState, data jobData) takeoverMode 
 	if s.FirstFit != nil {
 		t.job = t.submitted.SecondFit(s.FirstFit.Refitted)
 	}
-	if s.Rules != job.RunRules { // this release would not make the same plan, so only the checkpoints are of use
+	// The training rules have changed, so this release would not make the same plan. Only the checkpoints are of use.
+	if s.Rules != job.RunRules {
 		t.checkpoints.resume = s.Resume || len(s.Checkpoints) > 0
 		return startOver
 	}
@@ -189,7 +206,7 @@ func (t *trainingWorkflow) reload(s PersistentState, data jobData) takeoverMode 
 	return adoptWork
 }
 
-// tunes reports whether the trainers are in a plan.TuningRound.
+// tunes reports whether the trainers are trying settings on a sample, as they do for als (plan.TuningRound).
 func (t *trainingWorkflow) tunes() bool {
 	return t.phase == Fitting && t.fitter.fitting.sample.round != nil
 }
@@ -219,10 +236,12 @@ func (t *trainingWorkflow) manifests() (train, test *plan.Manifest) {
 	return t.fitter.fitting.trainScan, t.fitter.fitting.testScan
 }
 
-// prepare plans the job over its final manifests, and enters Preparing.
+// prepare plans the job over its final manifests, and enters Preparing. like is nil, or a plan over train whose counts
+// of rows can be reused.
 func (t *trainingWorkflow) prepare(train, test *plan.Manifest, like *plan.Plan) {
 	if t.planner.planFor(train, test, like, profileEvent(t.scan.scanner, train, test)) && t.checkRequirements() {
 		t.emit(t.openSearch(nil)...)
+		// For a job with a search, openSearch has done this already.
 		if t.trials.initialPlan == nil {
 			t.fitToCluster()
 		}
@@ -232,7 +251,8 @@ func (t *trainingWorkflow) prepare(train, test *plan.Manifest, like *plan.Plan) 
 	}
 }
 
-// fitToCluster chooses the nodes and the ranges of the current plan.
+// fitToCluster limits the job to one node if the current plan would be slower on several, and adapts the number of
+// ranges to the servers.
 func (t *trainingWorkflow) fitToCluster() {
 	if len(t.members) > 0 { // a coordinator that takes the job over has none yet, and keeps the earlier choice
 		t.placement.gather()
@@ -249,7 +269,9 @@ func (t *trainingWorkflow) probed(from *member, p ProbeStorageResponse) {
 		if b.searchesCheckpoints() {
 			t.chooseCheckpoints(p)
 		}
-	case b.resume && !t.job.Publishes() || b.probeInherited: // a job that publishes always looks for checkpoints
+	// The error is fatal if the job depends on earlier checkpoints: it is to resume, or has been taken over from
+	// another coordinator. A job that publishes always looks for checkpoints, so resume does not say that it needs one.
+	case b.resume && !t.job.Publishes() || b.probeInherited:
 		t.fail(t.errorAt(from.Node, fmt.Errorf("run.checkpoint.to: %w", p.Err)))
 	default:
 		b.exclude(from, p.Err)
@@ -259,8 +281,9 @@ func (t *trainingWorkflow) probed(from *member, p ProbeStorageResponse) {
 // ErrNoCheckpoint fails a job that is to resume, if it finds checkpoints but can use none of them.
 var ErrNoCheckpoint = param.Errorf(param.Invalid, "no checkpoint to resume from")
 
-// chooseCheckpoints takes the checkpoints that a job is resumed from: those of the same plan, or else
-// those that an earlier release has written for the job.
+// chooseCheckpoints takes the checkpoints that a job is resumed from: those of the same plan, or else those that an
+// earlier release has written for the job. A found checkpoint is Optional if it is of another run or of a finished one,
+// so that a different plan is no error.
 func (t *trainingWorkflow) chooseCheckpoints(p ProbeStorageResponse) {
 	if t.job.Publishes() { // the checkpoints of finished runs are of no use to it, and there are some on most days
 		p.Found = slices.DeleteFunc(slices.Clone(p.Found), func(f FoundCheckpoint) bool { return f.Optional })
@@ -274,6 +297,7 @@ func (t *trainingWorkflow) chooseCheckpoints(p ProbeStorageResponse) {
 	b := t.checkpoints
 	others := 0 // the checkpoints of this run that belong to another plan
 	for _, f := range p.Found {
+		// A plan with Run.Validation is that of a trial, and trials have no checkpoints.
 		if at := t.planAfter(f.Scores); f.PlanHash != at.Hash() || at.Job.Run.Validation != nil {
 			if !f.Optional {
 				others++

@@ -3,6 +3,12 @@ package coordinator
 // This file runs a hyperparameter search within one job (docs/adr/0035-trials.md). The trainingWorkflow calls nextTrial
 // with the score of each trial. The next job and plan are a function of the scores so far, so the scores are all that
 // has to be stored.
+//
+// A candidate is one choice of settings, and may take several trials. A job with Run.Validation is a trial (inTrial):
+// it holds out a fold of the training rows, and its score is its loss on that fold. A choice.SearchStep has the Job to
+// train next, a description of each candidate that was Tried, and, once the search is over, its Decisions.
+// skippedTrial, which is -Inf, is the score of the trial at which run.time_limit or run.cut has ended the search. The
+// searches of package runner are different: they submit a job for each trial.
 
 import (
 	"cmp"
@@ -73,6 +79,7 @@ func (t *trainingWorkflow) planAfter(scores []Score) *plan.Plan {
 // searchFrom sets the job and plan that follow the scores, and returns the events of the new decisions.
 func (t *trainingWorkflow) searchFrom(scores []Score) (news []Event) {
 	search := &t.trials
+	// There is no search, or it is over.
 	if search.initialPlan == nil || len(search.scores) > 0 && !t.inTrial() {
 		return nil
 	}
@@ -83,6 +90,7 @@ func (t *trainingWorkflow) searchFrom(scores []Score) (news []Event) {
 	}
 	t.job = step.Job
 	t.data.plan = t.data.plan.For(step.Job)
+	// The new job may differ in size, so its nodes and its number of ranges are chosen anew.
 	t.planner.originalRanges = 0
 	t.fitToCluster()
 	t.ranges.resize(len(t.data.plan.Ranges))
@@ -112,6 +120,8 @@ func (m *Machine) SavedPlan() (p *plan.Plan, linear bool) {
 		return &p, false
 	}
 	p = m.data.plan.For(m.planner.asSaved(t.trials.searcher.SavedAs(t.trials.initialPlan, m.job), t.refitSkipped))
+	// The rows were standardized as for the linear model. Only the Shape, which says what role each parameter has, is
+	// that of the saved model.
 	if trained := m.data.plan.Scaling; trained != nil {
 		s := *trained
 		s.Shape = p.Scaling.Shape
@@ -126,6 +136,7 @@ func (m *Machine) SavedPlan() (p *plan.Plan, linear bool) {
 func (x *planner) asSaved(j *job.Job, refitSkipped bool) *job.Job {
 	saved := *j
 	saved.Run.Ranges = cmp.Or(x.originalRanges, j.Run.Ranges)
+	// Spent is the time that the command had used before it submitted the job.
 	saved.Spent = 0
 	if refitSkipped {
 		saved.Data.Refit = false
@@ -142,12 +153,15 @@ func (t *trainingWorkflow) nextTrial(score Score) {
 	t.stopping.convergedAt = 0
 	t.budget.beginTrial()
 	for i := range t.ranges.status {
+		// The totals of the epochs are those of the last trial.
 		t.ranges.status[i].Tallies = nil
 		t.ranges.status[i].Version = 0
 	}
 	t.recovery.resumedVersion = 0
 	t.recovery.rolledBackFrom = 0
 	for _, x := range t.members {
+		// A trainer that has opened the data (prepared) must do so again for the new job. One that is still at it
+		// (asked) is marked, and is asked again after its response.
 		switch x.trainer {
 		case asked:
 			x.outdated = true
@@ -165,6 +179,7 @@ func (t *trainingWorkflow) nextTrial(score Score) {
 func (t *trainingWorkflow) openSearch(scores []Score) []Event {
 	if t.job.Search != nil {
 		t.trials = trialSearch{initialPlan: t.data.plan, searcher: t.hooks.(choice.Searcher)}
+		// A new coordinator begins with this job, and repeats the decisions from the scores.
 		t.restartJob = t.job
 	}
 	return t.searchFrom(scores)

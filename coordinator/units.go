@@ -3,6 +3,12 @@ package coordinator
 // This file distributes work on the data that is not training: scanning, fitting, evaluating and scoring. A phase adds
 // its units to the workUnitSet, and calls distribute until all are done. A unit whose trainer is lost goes to another
 // under a new term, so a late result of the first is ignored.
+//
+// A plan.Unit is identified by its Set and its Number within that. A set says which data is read and what for: the rows
+// to fit or evaluate (train, holdout, test), the splits to scan, or the sample, among others. A manifest describes a
+// dataset and lists its shards. It has holders if each split is decoded by one trainer, from which the others fetch its
+// rows. A node's capacity is the number of its cores and their relative speed. The result of evaluating a unit is a
+// metric.Summary: sums over its rows, and a histogram of the predicted Scores, whose Images are its bins.
 
 import (
 	"fmt"
@@ -123,8 +129,11 @@ func (us *workUnitSet) addUnits(set plan.Set, m *plan.Manifest, n int,
 // trainer nearly the same rows, which it need not fetch.
 func (us *workUnitSet) place(units []*workUnit, nodes []param.NodeID) []param.NodeID {
 	capacityOf := us.members.capacityOf
+	// The placer spreads the units by capacity and by the load of other jobs. That stands for those that are neither
+	// contiguous nor preferred somewhere.
 	by := placer{job: us.id, others: us.otherWorkers, capacity: capacityOf}
 	placed := by.place(nodes, make([]param.NodeID, len(units)))
+	// The runs follow a fixed order of the nodes, so that each phase gives a node the same part of the data.
 	nodes = slices.SortedFunc(slices.Values(nodes), func(a, b param.NodeID) int {
 		return compareForRuns(a, capacityOf(a), b, capacityOf(b))
 	})
@@ -218,6 +227,7 @@ func (us *workUnitSet) findHeld(u plan.Unit, by param.NodeID) *workUnit {
 func (us *workUnitSet) finish(u *workUnit) {
 	us.release(u)
 	u.done = true
+	// This trainer has most rows of a small dataset now, so a job that runs on one node prefers it.
 	if u.Number == 0 && (u.Set == plan.SetScanTrain || u.Set == plan.SetSample) {
 		us.firstReader = u.node
 	}
@@ -250,7 +260,8 @@ func (us *workUnitSet) takeBack(u *workUnit) {
 func (us *workUnitSet) evaluated(u *workUnit, s *metric.Summary) {
 	us.finish(u)
 	u.summary = s
-	if len(s.Scores.Images) == 0 || (&metric.Summary{Bits: s.Bits}).Merge(s) != nil { // merge reports the error
+	// Merging into an empty summary tests whether s is well-formed. If it is not, merge reports the error later.
+	if len(s.Scores.Images) == 0 || (&metric.Summary{Bits: s.Bits}).Merge(s) != nil {
 		return
 	}
 	us.scores[u.Set].Add(s.Scores)
@@ -291,12 +302,15 @@ func (us *workUnitSet) merge(d *jobData) (map[plan.Set]*metric.Summary, error) {
 	sums := map[plan.Set]*metric.Summary{}
 	for _, u := range us.list {
 		if sums[u.Set] == nil {
+			// NewSummary is given the size of the whole dataset. Expanded counts the copies of rows whose weights are
+			// counts, and RowsOf says which rows a set with class weights stands for.
 			rows := d.train.Expanded().Rows
 			if d.plan.RowsOf(u.Set) == plan.SetTest {
 				rows = d.test.Rows
 			}
 			sums[u.Set] = metric.NewSummary(rows)
 		}
+		// Undefined is above 0 if a user's loss expression has had no finite value for some rows.
 		if u.summary.Custom.Undefined > 0 {
 			return nil, param.Errorf(param.Invalid, "model.loss.expression: is NaN or infinite for some rows of the "+
 				"%s data: %s", u.Set, objective.DomainAdvice)

@@ -3,6 +3,10 @@ package coordinator
 // This file handles the nodes that have a session, but which other nodes cannot reach (Member.Unreachable). They are no
 // members of the job: one that becomes unreachable is lost like any other, and joins anew when it can be reached again.
 // The job only remembers them, to say why it lacks nodes.
+//
+// A session is a node's connection to the coordinator. The driver decides which nodes are unreachable, with package
+// reachability, and Member.Unreachable has its reason as text. A hint is a clause that is appended to the reason for
+// which a job waits.
 
 import (
 	"fmt"
@@ -50,14 +54,18 @@ func (d *jobContext) disown(node param.NodeID) {
 
 // checkFalseStart ends a job whose only servers or trainers have proved unreachable as soon as it used them. A link
 // between two nodes is not tested earlier. Such a job has never had usable nodes, so it waits no longer than in
-// checkStart.
+// checkStart. It is called with each Tick.
 func (m *waitTracker) checkFalseStart() {
+	// The job has left Waiting, but waits for the cluster to supply a node again, and an unreachable one has the
+	// missing role. Jobs that have had an earlier coordinator (incarnation), endless streams and jobs that have
+	// finished a round are exempt.
 	falseStart := len(m.unreachable) > 0 && m.phase != Waiting && m.owner == clusterOwner &&
 		m.incarnation == 0 && !m.isEndless() && m.unreachableHint() != ""
 	if falseStart {
 		falseStart = m.recovery.furthestVersion() == 0
 	}
 	limit := m.limits.Start
+	// The false start must have lasted for the timeout of a job's first nodes, and have begun within that time.
 	if heldFor(&m.falseStartSince, falseStart, m.now) > limit && m.falseStartSince.Sub(m.started) < limit {
 		m.giveUp(limit)
 	}

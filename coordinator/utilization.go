@@ -3,6 +3,12 @@ package coordinator
 // This file measures how busy a job has kept its nodes, in each phase. The driver passes the counters of each heartbeat
 // to Machine.Measure. timeshares.go estimates the time of transfers from them, and bottleneck.go names what has limited
 // the job.
+//
+// A usage (timeshares.go) has four sums over a span of time: present, the seconds as a member of the job; busy, the
+// core seconds of processor time; contended, the core seconds that other programs have taken; and bytes, the traffic
+// that computing has not hidden. As a rate, it has the same for one second, so that busy and contended are numbers of
+// cores. phaseClock returns the seconds that the job has spent in each phase up to some time. The series divides the
+// usage by time instead, for the lanes: the chart of each node's time on the job's web page.
 
 import (
 	"cmp"
@@ -24,7 +30,8 @@ type usageMeter struct {
 	created time.Time
 }
 
-// isBusySince reports whether the process of any member has used its processors in a reading from then on.
+// isBusySince reports whether the process of any member has used its processors in a reading from then on. Heartbeats
+// alone take less than busyCores.
 func (m *usageMeter) isBusySince(then time.Time) bool {
 	return m.members.any(func(x *member) bool {
 		p := m.processes[x.Counters.Process]
@@ -81,8 +88,8 @@ type processUse struct {
 	series usageSeries
 	// link measures its network traffic.
 	link linkMeter
-	// speed is as in capacity if its share was reduced and it has not recovered since, and otherwise 1. Only the copies
-	// from measuredProcesses have it.
+	// speed is that of its cores relative to the fastest node's, if it was found slow and got less work. Otherwise it
+	// is 1. Only the copies from measuredProcesses have it.
 	speed float64
 	// recentCores is the most cores that it has recently kept busy. A process may well get its cores on a full machine,
 	// for example under a small quota, so only those beyond these can count as contended.
@@ -194,6 +201,8 @@ func (m *usageMeter) measuredProcesses() (all []processUse, now time.Time) {
 		p := *original
 		p.speed = 1
 		p.series.intervals = slices.Clone(p.series.intervals)
+		// x.speed is the one by which the node gets its work, and is 0 unless it was measured. latestSpeed is the last
+		// measurement in training, or 0, and shows whether the node has recovered.
 		if x := m.members.find(p.Node); x != nil && x.speed > 0 {
 			p.speed = max(x.speed, x.latestSpeed)
 			p.timedPasses = x.latestSpeed > 0
@@ -202,6 +211,7 @@ func (m *usageMeter) measuredProcesses() (all []processUse, now time.Time) {
 			p.rate.busy = min(p.rate.busy, p.Cores)
 			m.advanceUse(&p, now)
 		}
+		// All nodes run in one process, whose node names would mean nothing to the user.
 		if m.limits.Local {
 			p.Node = "local"
 		}
@@ -285,6 +295,7 @@ func (m *usageMeter) utilization(workers []WorkerTiming) *artifact.Utilization {
 	}
 	clock := m.phaseClock(now)
 	u := &artifact.Utilization{Load: loadOf(all, allPhases, clock.in(allPhases))}
+	// The job has had an earlier coordinator, whose measurements are lost.
 	if m.incarnation > 0 {
 		u.From = rounded(elapsed(m.begun(), m.created).Seconds())
 	}
@@ -293,6 +304,7 @@ func (m *usageMeter) utilization(workers []WorkerTiming) *artifact.Utilization {
 			u.Phases = append(u.Phases, artifact.PhaseLoad{Phase: string(workPhases[i]), Load: loadOf(all, i, seconds)})
 		}
 	}
+	// The diagnosis divides each process's time in each phase into computing, transferring and waiting (splits).
 	d := m.newDiagnosis(all, clock, workers)
 	for i, p := range all {
 		var sum timeSplit

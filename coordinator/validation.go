@@ -2,6 +2,11 @@ package coordinator
 
 // This file logs the metrics of validation rows after an epoch, and keeps the main one for the Status. They come from
 // an evaluation by the trainers, or from a method that validates within its rounds.
+//
+// The trainingWorkflow calls emitValidation for the former. For the latter, rangeSet.emitEpochs calls emitValidations
+// with the Step that the first range has reported, the outcome of a full-batch method's epoch. Its Validation is JSON
+// with the metrics by set of rows. plan.SetValidation is training rows that the method has set aside itself, as to
+// choose the number of trees. plan.StopSet is the user's: the test data if there is any, and otherwise the holdout.
 
 import (
 	"encoding/json"
@@ -48,6 +53,8 @@ func (r *rangeSet) emitValidation(epoch int, set plan.Set, metrics map[string]fl
 		Metrics: metrics,
 		Message: fmt.Sprintf("epoch %d, %s", epoch, describeMetrics(set, metrics)),
 	})
+	// The main metric is the first of these that was measured: that of run.stop with class weights, the same without,
+	// those that suit the loss, and then any.
 	var preferred []string
 	if stop := r.job.Run.Stop; stop != nil {
 		preferred = []string{"weighted_" + stop.Metric, stop.Metric}

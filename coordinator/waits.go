@@ -3,6 +3,11 @@ package coordinator
 // This file answers the question of parley job why: whom a job waits for, and what for. The answer is an owner, usually
 // some node names, and a phrase whose subject is that owner. The deadlines of the waitTracker are in prepare.go and
 // unreachable.go.
+//
+// A takeover is the time in which a new coordinator waits for the job's nodes to register again. Units are the pieces
+// of work on the data outside of rounds, and their readers the trainers that have some. The scanner is the one trainer
+// that lists the files or assembles the results of the scan. A server's storage says how far the test of its access to
+// the checkpoint location has come: it is probing during the test, and invisible if that has failed.
 
 import (
 	"cmp"
@@ -83,7 +88,8 @@ func (m *waitTracker) waitsFor(takeover *coordinatorTakeover) (owner, why string
 	return owner, why
 }
 
-// upgradeHint says that there are nodes whose release cannot work on the job, or is "".
+// upgradeHint says that there are nodes whose release cannot work on the job, or is "". Such nodes have OtherRules of
+// training than the coordinator.
 func (p *Placement) upgradeHint() string {
 	if !p.members.any(func(x *member) bool { return x.OtherRules }) {
 		return ""
@@ -96,6 +102,7 @@ func (m *waitTracker) waitsForInPhase(takeover *coordinatorTakeover) (owner, why
 	switch {
 	case m.over():
 		return "", ""
+	// trainerless is since when the job has lacked a trainer.
 	case !m.placement.trainerless.IsZero():
 		return clusterOwner, needsTrainer
 	case takeover != nil:
@@ -119,6 +126,7 @@ func (m *waitTracker) waitsForInPhase(takeover *coordinatorTakeover) (owner, why
 		}
 		return string(m.scan.scanner), "reads the data"
 	case Preparing:
+		// createSent says that the servers are chosen, and have been told to create the ranges.
 		if m.ranges.createSent {
 			return orTrainer(m.ranges.unprepared(), "opens the data and creates the parameter ranges")
 		}
@@ -147,7 +155,8 @@ func commaList[T any](list []T) string {
 	return strings.Join(buffer.Strings(list), ", ")
 }
 
-// busyStore returns a note on the data store that the owner of a wait is blocked on, or "".
+// busyStore returns a note on the data store that the owner of a wait is blocked on, or "". That is a place from which
+// it reads the data, and the note is from the node's heartbeat.
 func (ms memberList) busyStore(owner string) string {
 	for _, x := range ms {
 		if x.store != "" && slices.Contains(strings.Split(owner, ", "), string(x.Node)) {
@@ -206,7 +215,9 @@ func (w *worker) describeHome() string {
 	return string(w.node)
 }
 
-// behind returns the workers that hold up the slowest range.
+// behind returns the workers that hold up the slowest range. A range reports as Missing those that have not contributed
+// to its next version. Before the first version, all unfinished workers count. One that is Waiting for the servers or
+// for other workers is left out.
 func (c *workerSet) behind() (ws []*worker) {
 	version := c.ranges.version()
 	missing := make([]bool, len(c.all))

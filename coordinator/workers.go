@@ -4,6 +4,11 @@ package coordinator
 // the end of its round. It is then fenced: every server raises its term, and answers with the round that it needs next.
 // When all have answered, the worker is assigned to its new trainer. Workers that fail or stall take the same way,
 // without the release. workerset.go has their state.
+//
+// The states on this way are assigned, releasing, fencing and assigned again. An unassigned worker has no trainer. A
+// worker's node is where it runs, its target where it is going, and its home the target if it has one, and otherwise
+// the node. Its field avoid is where it last failed or stalled. The Placement calls place while the job trains, and
+// rounds.go passes on the responses and the timeouts.
 
 import (
 	"cmp"
@@ -19,6 +24,9 @@ import (
 // worker that moves is fenced on every server before its new trainer hears of it, so
 // nobody acts on an assignment it no longer holds.
 func (c *workerSet) place(trainers []param.NodeID) {
+	// The placer divides the workers by the number and speed of each trainer's cores. With teams it keeps consecutive
+	// workers together: those of a full-batch method, because a trainer sends one sum for each aligned group of them,
+	// which costs as much as computing teamCost workers, and those that read Consecutive shards.
 	by := placer{
 		job:      c.id,
 		others:   c.otherWorkers,
@@ -84,12 +92,14 @@ func (c *workerSet) move(w *worker, node param.NodeID) (fence bool) {
 
 // fence begins a new term of a worker.
 func (c *workerSet) fence(w *worker) {
-	if c.ranges.moving != nil { // the worker is placed again after the move
+	// No fence is sent while a range moves between servers. The worker is placed again after that move.
+	if c.ranges.moving != nil {
 		w.unassign()
 		return
 	}
 	w.state = fencing
 	w.node = ""
+	// minTerm is above all terms of the job's earlier coordinators.
 	w.term = max(w.term+1, c.minTerm)
 	w.awaited = c.ranges.nodes()
 	w.nextRound = math.MaxUint64 // each server's answer lowers it
@@ -138,7 +148,8 @@ func (c *workerSet) fenced(by param.NodeID, fences []Fence, until param.Round) (
 		if len(w.awaited) > 0 {
 			continue
 		}
-		if x := c.members.find(w.target); x == nil || x.trainer != prepared { // it is gone
+		// The target is gone, or does not have the job's data open.
+		if x := c.members.find(w.target); x == nil || x.trainer != prepared {
 			w.unassign()
 			continue
 		}
@@ -191,7 +202,7 @@ func (c *workerSet) assign(node param.NodeID, list []Assignment) {
 }
 
 // failed restarts a worker after a transient error, preferably elsewhere. Otherwise it returns the error that fails the
-// job.
+// job. It also does so after limits.Tries failures without reaching a later round.
 func (c *workerSet) failed(w *worker, round param.Round, err error) error {
 	node := w.node
 	if !isTransient(err) {
@@ -245,7 +256,8 @@ func (c *workerSet) evictStalled(trainers []param.NodeID) int {
 }
 
 // overdue reports whether a trainer has taken too long to release a worker. A long round is an excuse while the job is
-// still computing, but not for a draining node, which must exit soon.
+// still computing, but not for a draining node, which must exit soon. idleFor reports that no node has been in a
+// computation for so long.
 func (c *workerSet) overdue(w *worker) bool {
 	if w.state != releasing || c.now.Sub(w.releaseAskedAt) <= c.limits.Release {
 		return false
@@ -255,7 +267,8 @@ func (c *workerSet) overdue(w *worker) bool {
 }
 
 // stalled reports whether a worker makes no progress although its node is alive. The timeout doubles each time, so that
-// a batch that is slow everywhere finishes eventually.
+// a batch that is slow everywhere finishes eventually. A worker that is Waiting for the servers or for other workers is
+// not at fault.
 func (c *workerSet) stalled(w *worker) bool {
 	patience := c.limits.Stall << min(w.stalls, 16)               // the bound prevents an overflow
 	idle := c.idleFor(patience) || c.job.Run.Consistency == "asp" // under ASP the others keep computing

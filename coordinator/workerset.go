@@ -2,6 +2,10 @@ package coordinator
 
 // This file has the coordinator's view of a job's workers: where each one is, under which term, and what its trainer
 // has last reported. workers.go has the protocol that moves them.
+//
+// The Machine and its components share one workerSet. To fence a worker is to have every server raise its term, and to
+// release one is to have its trainer give it up at the end of a round. ranges.floor is the lowest term that the servers
+// accept since the last rollback.
 
 import (
 	"cmp"
@@ -89,7 +93,8 @@ type workerSet struct {
 	all []*worker
 	// minTerm is the lowest term that this coordinator gives out. It is above all terms of earlier coordinators.
 	minTerm param.Term
-	// teamCost is choice.TeamCost of the plan (see sharesOf).
+	// teamCost is how many workers a core computes in the time that it takes to send one sum of contributions
+	// (choice.TeamCost). The division of the workers among trainers allows for it.
 	teamCost float64
 }
 
@@ -182,7 +187,7 @@ func (c *workerSet) lose(node param.NodeID) (lost []param.Worker) {
 	return lost
 }
 
-// adopt accepts the workers that a node reports, unless another node has them under a later term.
+// adopt accepts the workers that a node reports to a new coordinator, unless another node has them under a later term.
 func (c *workerSet) adopt(node param.NodeID, found []WorkerStatus) {
 	for _, s := range found {
 		if w := c.find(s.Worker); w != nil && (w.state == unassigned || w.status.Term < s.Term) {

@@ -1,6 +1,11 @@
 package coordinator
 
 // This file says how a Machine is put together: the interface of its workflow, and the components that both share.
+//
+// A Tick is the driver's call of the Machine, a few times a second. The Machine's steps are the functions that it runs
+// after each input, to do whatever has become possible. A takeover is a new coordinator's continuing a job from its
+// stored state. A manifest describes a dataset, and a unit is a piece of work on it outside of rounds. The jobContext
+// has what all components need: the job, its data, its phase, its nodes and the time.
 
 import (
 	"time"
@@ -54,7 +59,7 @@ type modelProducer interface{ result() Result }
 type progress struct {
 	// target is the round before which workers stop.
 	target param.Round
-	// pause is an earlier round at which released workers wait, or 0.
+	// pause is an earlier round at which the workers are told to halt, so that the model can be validated, or 0.
 	pause param.Round
 	// scores are the validation scores that later decisions depend on.
 	scores []Score
@@ -62,7 +67,7 @@ type progress struct {
 	learned EpochTotals
 	// continued says that learned may include the rows of earlier runs.
 	continued bool
-	// holdsRanges says that ranges must not move now.
+	// holdsRanges says that ranges must not move now, because a node reads them to publish a stream's model.
 	holdsRanges bool
 }
 
@@ -74,8 +79,9 @@ type jobParts struct {
 	reopen *reopenRetry
 }
 
-// fitState are the components whose state belongs to one fit. A job with data.refit has two fits, and beginSecondFit
-// replaces the whole struct between them. So nothing outside it may keep a pointer to one of the components.
+// fitState are the components whose state belongs to one fit, a whole run from scanning the data to evaluating the
+// model. A job with data.refit has two fits, and beginSecondFit replaces the whole struct between them. So nothing
+// outside it may keep a pointer to one of the components.
 type fitState struct {
 	// ranges tracks the parameter ranges and their replicas.
 	ranges *rangeSet
@@ -124,7 +130,7 @@ func newFitState(d *jobContext) *fitState {
 	}
 }
 
-// newWorkflow returns the workflow for the kind of job.
+// newWorkflow returns the workflow for the kind of job. A job with a Task applies a model instead of training one.
 func newWorkflow(p jobParts) workflow {
 	switch {
 	case p.job.IsStream():

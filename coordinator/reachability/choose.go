@@ -3,6 +3,11 @@ package reachability
 // This file chooses the nodes to leave out, for Table.Tick. Any two nodes of a job may have to talk, so each broken
 // link must lose one of its ends. That is a vertex cover, which is found greedily: the usual faults are one bad node or
 // one bad pair.
+//
+// t.links has the failing links, by the node that has dialed and the node that it cannot reach. A link is broken once
+// it has failed for too long to be explained by load (table.go). A node that is left out gets no work, and t.leftOut is
+// the previous choice. The node with Home, whose name is t.coordinator, is the coordinator's own. An edge is open, or
+// uncovered, while neither of its ends is left out.
 
 import (
 	"cmp"
@@ -84,7 +89,8 @@ func uncovered(edges []edge, out map[param.NodeID]bool) []edge {
 	return slices.DeleteFunc(slices.Clone(edges), func(e edge) bool { return out[e.From] || out[e.to] })
 }
 
-// mostSuspect returns the end of an open edge that is best left out.
+// mostSuspect returns the end of an open edge that is best left out. It has the highest rank, whose criteria are
+// compared in order.
 func (t *Table) mostSuspect(open []edge, blames map[param.NodeID]blame, out map[param.NodeID]bool) param.NodeID {
 	var trainers, servers int
 	for name, n := range t.nodes {
@@ -111,7 +117,8 @@ func (t *Table) mostSuspect(open []edge, blames map[param.NodeID]blame, out map[
 	})
 }
 
-// blamesTarget reports whether the node that cannot be reached is left out, whatever happens to the other end.
+// blamesTarget reports whether the node that cannot be reached is left out, whatever happens to the other end. That is
+// so if the coordinator's node cannot reach it, or if it cannot reach itself.
 func (t *Table) blamesTarget(e edge) bool { return e.From == t.coordinator || e.From == e.to }
 
 // reasons returns the links for which each node is left out. Most links between two such nodes are a reason for

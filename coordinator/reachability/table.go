@@ -2,6 +2,10 @@ package reachability
 
 // This file collects the failures that the driver passes to Report and DialedBack. With each Tick, a failure gains
 // evidence until its link counts as broken. A broken link that works again serves a probation before it is forgotten.
+//
+// A link is one direction between two nodes. A session is a node's connection to the coordinator, and its agent the
+// part of it that executes jobs. The coordinator dials each node back to test its address. choose.go picks the nodes
+// that are left out, which get no work, so that no broken link remains between the others.
 
 import (
 	"fmt"

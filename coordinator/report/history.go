@@ -3,6 +3,10 @@ package report
 // This file condenses the events of a job into a Digest of bounded size: curves of its metrics, and groups of similar
 // messages. The coordinator's driver adds each event as it is logged. The file also picks the rows and the metric by
 // which lists of jobs and versions show a model.
+//
+// An event is a line of the job's log. One of the kind epoch has the training loss and the rows of an epoch, and one of
+// the kind evaluation has the metrics of a Set of rows. An epoch has the metric "fold" if it has held out that fold,
+// from 1, in a search for the L2 strength by cross-validation.
 
 import (
 	"hash/fnv"
@@ -166,14 +170,15 @@ func Scores(x coordinator.Result) *metric.Histogram {
 	m := metricsOf(x.Metrics)
 	set, _ := MainSet(&m)
 	sum := x.Summaries[set]
-	// With data.negative_rate the negatives are subsampled, so the curve would overstate the precision.
+	// Only a binary classifier's histogram has Images, which are its bins. With data.negative_rate the negatives are
+	// subsampled, so the curve would overstate the precision.
 	if sum == nil || len(sum.Scores.Images) == 0 || sum.NegativeRate > 0 {
 		return nil
 	}
 	return &sum.Coarsened().Scores
 }
 
-// MainSet returns the rows that say most about a model, with their metrics: test, else validation, else training rows.
+// MainSet returns the rows that say most about a model, with their metrics: test, else holdout, else training rows.
 func MainSet(m *artifact.Metrics) (plan.Set, artifact.MetricValues) {
 	switch {
 	case len(m.Test) > 0:

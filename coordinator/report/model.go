@@ -2,6 +2,11 @@ package report
 
 // This file describes the model that a job saves: model.json, and the files beside its parameters. The coordinator's
 // driver calls it when a node is to write the model.
+//
+// Most of it comes from the manifest of the training data (plan.Manifest), which describes its rows and columns. Its
+// Transform is the fitted preprocessing, whose large dictionaries are kept apart; WholeTransform has both. Its Baseline
+// has the histograms against which drift is measured. Sparse data has numbered columns instead of a table's, and Names
+// may have a word for each. A vocabulary file names the model's columns.
 
 import (
 	"slices"
@@ -21,10 +26,12 @@ type Describer interface {
 	Describe(*artifact.Model, *plan.Plan)
 }
 
-// Model returns model.json as far as the coordinator knows it. j is the job as it was submitted,
-// and version that of Parley. The caller adds the hash of the plan, which is slow to compute.
+// Model returns model.json as far as the coordinator knows it. j is the job as it was submitted, and version that of
+// Parley. The caller adds the hash of the plan, which is slow to compute. Beside it, the result tells the writing node
+// how to turn the servers' parameters into the saved ones.
 func Model(j *job.Job, hooks kind.Hooks, machine *coordinator.Machine, version string,
 	metrics map[plan.Set]map[string]float64) artifact.ModelDescription {
+	// linear says that a search has fallen back to a linear model, which is to be saved as one of the requested kind.
 	p, linear := machine.SavedPlan()
 	train := p.Train
 	m := &artifact.Model{
@@ -51,12 +58,15 @@ func Model(j *job.Job, hooks kind.Hooks, machine *coordinator.Machine, version s
 	if !j.IsStream() {
 		m.TrainedFiles = machine.Manifest().TrainedFiles()
 	}
+	// Training has standardized the columns, which saving folds into the parameters. Kept are the centers that are too
+	// large for that, and which the saved model subtracts itself.
 	if p.Scaling != nil {
 		m.Centers = p.Scaling.Kept
 	}
 	if h, ok := hooks.(Describer); ok {
 		h.Describe(m, p)
 	}
+	// The model is the user's own program, whose tensors are read from the ranges one by one.
 	if p.Job.Model.About().RunsCode {
 		return artifact.ModelDescription{Model: m, Ranges: p.Ranges, CodeUpload: j.Uploads.Inputs[job.CodeKey]}
 	}
@@ -98,6 +108,7 @@ func Vocabulary(train *plan.Manifest) []byte {
 // sparseVocabulary returns the vocabulary file of sparse rows that have a word for each column, or else nil.
 func sparseVocabulary(train *plan.Manifest) []byte {
 	words := train.Names
+	// After a warm start, the words that only the initial model had follow those of the data.
 	if train.Earlier != nil {
 		words = slices.Concat(words, train.Earlier.Words)
 	}

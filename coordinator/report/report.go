@@ -1,6 +1,11 @@
 package report
 
-// This file turns the coordinator.Result of a job into report.json.
+// This file turns the coordinator.Result of a job into report.json. The coordinator's driver calls New.
+//
+// The result's Train and Test are manifests, which describe the datasets: their hashes, columns and distinct Labels,
+// the Window of partitions that was read, and the Folds of data.split. For each set of rows (train, holdout, test),
+// Summaries has the sums from which its Metrics follow. A decision is a setting that was chosen automatically, with its
+// reason. The consistency "bsp" means synchronous rounds, the only ones whose result does not depend on timing.
 
 import (
 	"encoding/json"
@@ -92,7 +97,8 @@ func New(j *job.Job, hooks kind.Hooks, x coordinator.Result, version string, nod
 	return r
 }
 
-// startFrom returns what a job has taken from model.start_from, or nil if it has started from scratch.
+// startFrom returns what a job has taken from model.start_from, or nil if it has started from scratch. It may take the
+// earlier model's parameters, the settings that its job has searched for, or both.
 func startFrom(p *plan.Plan) *artifact.StartFrom {
 	if p.Reuse().WhyFromScratch() != "" {
 		return nil
@@ -112,7 +118,7 @@ func hashOf(m *plan.Manifest) string {
 	return m.SHA256
 }
 
-// filteredRows returns how many rows where has excluded from each dataset, nil for none.
+// filteredRows returns how many rows data.where has excluded from each dataset, nil for none.
 func filteredRows(x coordinator.Result) (rows map[plan.Set]int64) {
 	for set, m := range map[plan.Set]*plan.Manifest{plan.SetTrain: x.Train, plan.SetTest: x.Test} {
 		if m == nil || m.Filtered == 0 {
@@ -186,9 +192,12 @@ func evaluation(x coordinator.Result, set plan.Set) *artifact.Evaluation {
 		return nil
 	}
 	e.Confusion.Labels = buffer.Map(x.Train.Labels, plan.Label.Text)
-	if _, finite := x.Metrics[set]["ece"]; !finite { // JSON has no NaN
+	// Metrics omit the expected calibration error if it is not finite. The curve is then left out too, since JSON has
+	// no NaN.
+	if _, finite := x.Metrics[set]["ece"]; !finite {
 		return e
 	}
+	// The bins divide the predicted probabilities from 0 to 1 evenly, and Sum adds up those of a bin's rows.
 	for i, b := range s.Calibration {
 		e.Calibration = append(e.Calibration, artifact.CalibrationBin{
 			From:            float64(i) / metric.Bins,
@@ -201,7 +210,8 @@ func evaluation(x coordinator.Result, set plan.Set) *artifact.Evaluation {
 	return e
 }
 
-// holdoutKeys returns the span of the keys that data.split has held out, or nil if there is none.
+// holdoutKeys returns the span of the keys that data.split has held out, or nil if there is none. A key is a row's
+// value in the column by which the data is split. If that is a time, Reading says how its cells are read.
 func holdoutKeys(f *plan.Folds) *artifact.HoldoutKeys {
 	if f == nil || f.Held == nil {
 		return nil
