@@ -9,11 +9,13 @@ import (
 
 // This file has the sums over rows that full-batch optimizers, such as package newton, ask the workers for: the
 // gradient, the Hessian or its diagonal, and Hessian-vector products. Package trainer calls them in each pass. They use
-// the smoothed loss, and leave the penalty to the servers.
+// m.smooth, which is the loss with its corner rounded if it has one, as the hinge and pinball losses do. They leave the
+// penalty to the servers.
 //
 // Every vector has an element for each column, and then one for the bias. keep selects the rows that count, such as
 // those outside a validation fold. With x a row's values followed by 1, and h the second derivative of its loss times
-// its weight, the Hessian is the sum of h·x·xᵀ.
+// its weight, the Hessian is the sum of h·x·xᵀ. A row's margin is x times the weights, and the derivatives of its loss
+// are with respect to that. Columns beyond those of the model are unknown, and ignored.
 
 // Accumulate implements trainer.GradientAccumulator. It adds the rows' gradients at weights to gradient, and returns
 // their number and loss. It also adds the Hessian's diagonal to diagonal, and stores each row's h in rowHessians,
@@ -95,8 +97,9 @@ func (m *Model) Product(rows *batch.CSR, keep func(i int) bool, rowHessians []fl
 
 // DampedHessian implements trainer.DampedHessian. It is like Accumulate, but adds the whole Hessian to hessian. A row
 // far from the decision boundary has next to no curvature, so a plain Newton step could throw it far across. If the
-// loss is an objective.Barrier, each row therefore gets further curvature, in proportion to damping and to the mean
-// square of its values. That changes the steps, but neither the gradient nor the optimum.
+// loss is an objective.Barrier, one that is nearly linear on both sides of a corner, each row therefore gets further
+// curvature, in proportion to damping and to the mean square of its values. That changes the steps, but neither the
+// gradient nor the optimum.
 func (m *Model) DampedHessian(rows *batch.CSR, keep func(i int) bool, point []float32, damping float64,
 	gradient []float64, hessian *gram.Sum) (n int64, loss float64) {
 	barrier, damps := m.smooth.(objective.Barrier)

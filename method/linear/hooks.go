@@ -15,9 +15,10 @@ import (
 // Hooks are the kind.Hooks of logistic and linear regression.
 type Hooks struct{}
 
-// Prepare runs on the trainer that has the sample of the rows, before training. For a regression or two classes, it
-// lets a pilot fit to the sample choose an L2 strength, and records that in found, from which the job's defaults are
-// derived. choice.LinearPilot decides whether the job needs one.
+// Prepare runs before training, on the trainer that has a sample of the rows. For a regression or two classes, it lets
+// a pilot choose the L2 penalty: a few quick fits to the sample, compared by validation. It records the winner as
+// found.Statistics.Precision, from which the job's default L2 strength is derived. That is 0 if no candidate clearly
+// beats the usual one, or if the job needs no pilot. Only mini-batch training on sparse rows needs one.
 func (Hooks) Prepare(_ context.Context, s *choice.Sample, found *plan.SampleStatistics) error {
 	if s.Job.Model.RowLoss().Labels == objective.Numbers || len(s.Labels) == 2 {
 		found.Statistics.Precision = choice.LinearPilot.Precision(s.Job, s.Sample, found.Statistics)
@@ -25,8 +26,9 @@ func (Hooks) Prepare(_ context.Context, s *choice.Sample, found *plan.SampleStat
 	return nil
 }
 
-// Explain appends the terms of a row's margin, weight × value, to dst. Package predict calls it to show how much each
-// feature contributes to a prediction. columns and values are the row's nonzeros, and weights is the whole model.
+// Explain appends the terms of a row's margin (its raw score), weight × value, to dst. Package predict calls it to show
+// how much each feature contributes to a prediction. columns and values are the row's nonzeros, and weights is the
+// whole model.
 func (*Model) Explain(dst []batch.Contribution, columns []uint32, values, weights []float32) []batch.Contribution {
 	for i, column := range columns {
 		dst = append(dst, batch.Contribution{Column: column, Value: weights[column] * values[i]})

@@ -8,6 +8,9 @@ import (
 // This file is mini-batch training. In each round, a worker pulls the state of the columns that its batch uses, calls
 // Learn, and pushes the result. The batch is a batch.Block, whose rows index these columns alone, with the bias as one
 // of them. The state has all their weights first, followed by the update rule's accumulators, if workers pull any.
+//
+// The update rule is m.step, such as SGD or AdaGrad, with which the worker takes local steps on its copy of the state.
+// It is nil if the servers take the steps. A row's margin is its dot product with the weights.
 
 // Learn implements trainer.Learner. With local steps it takes one step per row, and contributes the change of the
 // state. Otherwise it contributes the sum of the rows' gradients. Either way the contribution overwrites state. The
@@ -20,6 +23,8 @@ func (m *Model) Learn(b *batch.Block, state []float32) (contribution []float32, 
 	if len(state) != len(b.Columns)*pulled {
 		panic("linear: the state does not fit the block")
 	}
+	// A rule whose step sizes depend on the whole batch runs the loop over the rows itself, and leaves the change in
+	// state. typical is the square of a typical derivative of the loss, or 0.
 	if a, ok := m.step.(AdaptiveStepper); ok {
 		typical := m.loss.TypicalSquaredGradient()
 		a.LearnRows(state, b.Offsets, b.Index, b.Values, b.Round, typical, func(i int, margin float64) float32 {
@@ -72,7 +77,8 @@ func row(b *batch.Block, i int) (index []uint32, values []float32) {
 	return b.Index[lo:hi], b.Values[lo:hi]
 }
 
-// rowLoss returns the loss of row i at a margin, and its derivative, both multiplied by the row's weight.
+// rowLoss returns the loss of row i at a margin, and its derivative, both multiplied by the row's weight. Block.Margin
+// first adds the logarithm of the row's exposure, if it has one, and clips the result to the block's bounds.
 func (m *Model) rowLoss(b *batch.Block, i int, margin float64) (loss float64, gradient float32) {
 	loss, g := m.loss.Gradient(b.Margin(i, margin), b.Labels[i])
 	if b.Weights != nil {

@@ -13,6 +13,10 @@ import (
 // This file applies a linear model to rows: trainers call the Evaluate methods to compute metrics, and package predict
 // calls Predict. In all of them, weights is the whole model: a weight for each column, and then the bias. keep selects
 // the rows that count, such as those of the holdout.
+//
+// A row's margin is its dot product with the weights, plus the bias, plus the logarithm of its exposure if it has one.
+// The inverse link of the loss, such as the sigmoid, turns that into a prediction. Columns beyond those of the model
+// are unknown. An objective.Scored collects margins with their rows' labels, from which Observe computes the metrics.
 
 // Evaluate implements trainer.Model. Nonzeros in unknown columns are ignored, and counted.
 func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float32, into *metric.Summary) {
@@ -30,8 +34,9 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float
 // multipliers holds the scratch memory for multiplying coded blocks.
 var multipliers = sync.Pool{New: func() any { return new(coded.Multiplier) }}
 
-// EvaluateBlock implements trainer.BlockEvaluator. It is Evaluate for a coded block, which has some features in coded
-// Fields and the others as sparse rows. A margin is the sum of both parts.
+// EvaluateBlock implements trainer.BlockEvaluator. It is Evaluate for a coded block, the compact form in which a
+// trainer keeps a table. Each of its Fields holds one feature for all rows, as dictionary codes or as numbers, and its
+// CSR has the remaining nonzeros as sparse rows. A margin is the sum of both parts.
 func (m *Model) EvaluateBlock(b *coded.Block, keep func(i int) bool, weights []float32, into *metric.Summary) {
 	m.EvaluateBlockFrom(make([]float64, b.Rows()), b, keep, weights, into)
 }
@@ -62,8 +67,8 @@ func (m *Model) Predict(dst []float32, rows *batch.CSR, weights []float32) []flo
 	return dst
 }
 
-// marginOf returns the margin of row i, including its offset if it has one, and the number of its nonzeros in columns
-// that the model does not know.
+// marginOf returns the margin of row i, including the logarithm of its exposure, and the number of its nonzeros in
+// columns that the model does not know.
 func marginOf(rows *batch.CSR, i int, weights []float32) (margin float64, unknown int) {
 	d := len(weights) - 1
 	index, values, unknown := rows.Known(i, d)

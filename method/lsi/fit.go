@@ -8,8 +8,10 @@ import (
 )
 
 // This file implements trainer.FitRecorder, by which a trainer evaluates the training rows of a large model without
-// reading its vectors. The metric is the squared error of the rows' projections onto the topics: the squared norm of
-// the rows minus that of their projections.
+// reading its vectors. The model is a truncated singular value decomposition of the matrix A of these rows: each topic
+// is a right singular vector v with its singular value σ. The metric is the squared error of the rows' projections onto
+// the topics: the squared norm of the rows minus that of their projections. The trainer calls AddUnfitted for the first
+// part, and CreditFit for the second.
 //
 // The last passes of training measure each singular value σ as ‖A·v‖, with the vector v that is saved. So the squared
 // norms of the projections of all training rows add up to Σσ².
@@ -20,6 +22,9 @@ const recordedKeys = 1 << 20
 
 // RecordsFit reports whether a large model has decomposed exactly the rows that a job evaluates. A centered model would
 // also need the mean of each column, and the singular values of an update include the rows of the earlier model.
+// Training must also have seen the rows as the evaluation does: not rescaled (Plan.Scaling), and with their sample
+// weights, which jobs from older releases ignore (WeightsSVD). An update is a job that continues the model of
+// model.init.
 func (m *Model) RecordsFit(p *plan.Plan) bool {
 	j := p.Job
 	return p.Keys >= recordedKeys && !j.Model.Center && j.Model.Init == "" && p.Scaling == nil && j.Run.WeightsSVD()
@@ -35,8 +40,8 @@ func (m *Model) AddUnfitted(rows *batch.CSR, keep func(i int) bool, into *metric
 	}
 }
 
-// CreditFit subtracts Σσ² from the squared error of the rows. The tail of the parameters begins with the singular
-// values.
+// CreditFit subtracts Σσ² from the squared error of the rows. The tail, which is the parameters after those of the last
+// column, begins with the singular values.
 func (m *Model) CreditFit(tail []float32, from *metric.Summary) {
 	from.SubtractProjected(linalg.SumSquares(tail[:m.topics]))
 }

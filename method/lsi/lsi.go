@@ -78,7 +78,9 @@ func (c *centering) add(columns []float32) {
 	}
 }
 
-// WithSums implements trainer.ColumnSummer. Only a centered model has such sums.
+// WithSums implements trainer.ColumnSummer. It lets a trainer evaluate with the parameters of only those columns that
+// its rows use. A centered model also depends on all other columns, so scan passes their parameters to it once, in
+// order. A model without centering needs no such sums.
 func (m *Model) WithSums(scan trainer.ColumnScan) (trainer.Model, error) {
 	if m.stride == m.topics {
 		return m, nil
@@ -104,8 +106,9 @@ func (m *Model) center(weights []float32) *centering {
 	return m.mu.center
 }
 
-// Evaluate adds the squared norms of the kept rows and of their projections to a summary. Values in unknown
-// columns count only in the row's norm.
+// Evaluate adds the squared norms of the rows that keep selects, and those of their projections, to a summary. weights
+// has the layout of the package comment. Values in unknown columns, which are those beyond the model's last one, count
+// only in the row's norm.
 func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float32, into *metric.Summary) {
 	k := m.topics
 	y := make([]float64, m.stride)
@@ -129,7 +132,8 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float
 	}
 }
 
-// distance returns ‖x - μ‖² of a row, by a sum over all columns. renumbered says that rows.Names has the rows' columns.
+// distance returns ‖x - μ‖² of a row, by a sum over all columns. renumbered says that rows.Columns holds indexes into
+// rows.Names, which has the model's column for each. The rows of a model from WithSums are like that.
 func (c *centering) distance(rows *batch.CSR, i int, renumbered bool) (sum float64) {
 	next, end := rows.Offsets[i], rows.Offsets[i+1]
 	isNext := func(column int) bool {

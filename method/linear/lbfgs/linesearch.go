@@ -7,6 +7,14 @@ import (
 	"parley/method/linear/newton"
 )
 
+// This file has the line search of L-BFGS. The solver of each range (quasinewton or gam) has an identical copy. It
+// calls Begin and SetTrial when a Recursion has computed a direction. After the workers' pass over the rows, it calls
+// Rejects, and then Backtrack or End.
+//
+// The accepted point (SlotPoint) is the best weights so far, and the trial point (SlotTrial) is those that the next
+// pass evaluates. A slot is a vector with a float for each parameter, and a Block is some adjacent parameters of the
+// range. SlotWork has the direction in which the objective rises, divided by Recursion.Scale.
+
 const (
 	// armijo is the fraction of the predicted decrease that a step must achieve. This is the textbook's value, which
 	// accepts almost every decrease, since a rejected step costs a pass over the rows.
@@ -51,14 +59,15 @@ func (l *LineSearch) SetTrial(b Block) {
 	linalg.Axpy(b.Slot(SlotTrial), b.Slot(SlotPoint), b.Slot(SlotWork), float32(-l.StepLength))
 }
 
-// Rejects reports whether a step fails the Armijo condition. change is what it has changed the objective by, and may
-// be NaN. slope is the total of Slope.
+// Rejects reports whether a step fails the Armijo condition. change is what it has changed the objective by, and may be
+// NaN. slope is the change that the gradient predicts, which is the total of Slope over all blocks.
 func (l *LineSearch) Rejects(change, slope float64) bool {
 	return l.Stepped() && !(change < min(0, armijo*slope))
 }
 
-// Backtrack shortens a rejected step. The search fails after maxBacktracks tries, or once the predicted and the
-// observed change are both negligible. It then drops the recursion's history, and returns to the accepted point.
+// Backtrack shortens a rejected step, to the minimum of the parabola that fits change and slope, but to between 0.1 and
+// 0.5 of its length. The search fails after maxBacktracks tries, or once the predicted and the observed change are both
+// negligible. It then drops the recursion's history, and returns to the accepted point.
 func (l *LineSearch) Backtrack(r *Recursion, change, slope, negligible float64) (failed bool) {
 	factor := newton.Shortening(change, slope)
 	l.StepLength *= factor

@@ -6,6 +6,13 @@ import (
 	"parley/internal/linalg"
 )
 
+// This file computes the search direction of L-BFGS. The solver of each range (quasinewton or gam) has an identical
+// Recursion, and calls it after it has accepted a point.
+//
+// The vectors are divided among the ranges. A slot is one vector, with a float for each parameter (key), and a Block is
+// some adjacent keys of a range. SlotTrial has the point that the workers have just evaluated, SlotPoint the last
+// accepted one, and SlotGradient the gradient there. SlotWork is the vector that the recursion transforms.
+
 // Recursion is the scalar state of the two-loop recursion (Nocedal and Wright, "Numerical Optimization", algorithm
 // 7.4), which multiplies the gradient g by an approximation of the inverse Hessian. That approximation is the solver's
 // preconditioner P, corrected by the history: the pairs of s_i and y_i, which are the changes of the point and of the

@@ -2,6 +2,10 @@ package lbfgs
 
 import "parley/internal/linalg"
 
+// This file lays out the vectors of L-BFGS on a range, for the solvers of quasinewton and gam. Each pass over the rows
+// evaluates a trial point, and the line search accepts it if it lowers the objective enough. The two-loop recursion
+// (recursion.go) then turns the gradient and the history, which is the last few steps, into the next direction.
+
 // A range stores several floats for each key (parameter), called slots. One slot of all keys forms a vector. A solver
 // begins its slots with these. Its own follow, and somewhere among them the history (see NewRecursion).
 const (

@@ -11,6 +11,19 @@ import (
 // quadratic, so the Hessian tells both the training loss and the effective degrees of freedom for every strength, at no
 // further pass. The criterion is AIC, or generalized cross-validation for the squared loss (Golub, Heath, Wahba,
 // Technometrics 1979).
+//
+// A GLM is Newton's method for a linear model, here on a single range with all g.Keys parameters. The first g.Penalized
+// of them are regularized, and the others are biases. The objective is the mean loss plus the L2 penalty, whose
+// strength is g.l2·10^g.level. These fields matter too:
+//
+//   - g.initial and g.objective are the objective at the start and at the last accepted point. That point is still the
+//     trial point, which the last pass has evaluated. g.loss/g.weight is its mean loss, slotProduct has the gradient of
+//     that, and totals[termDistance] is its squared distance from the weights that the penalty pulls towards.
+//   - g.noise(loss) is the dispersion divided by g.Rows, the effective number of rows. It is one nat of log-likelihood
+//     in units of the mean loss, which is what AIC charges for a degree of freedom. Dispersion is 0 for the squared
+//     loss.
+//   - Criterion says that the job chooses its penalty in this way. Barrier is above 0 if the Newton steps are damped,
+//     that is, shortened by adding curvature to each row.
 
 // The criterion is evaluated on a grid of levels. A level multiplies the initial L2 strength by 10^level. A point of
 // the grid costs no pass, so the grid is wide and fine.

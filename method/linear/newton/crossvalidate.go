@@ -16,6 +16,15 @@ import (
 //
 // Levels count upwards here, whereas GLM.level is the exponent of 10, and so their negative. The thresholds trade
 // passes against the risk of missing a better level.
+//
+// A GLM is Newton's method for a linear model, on one range. The training rows form five folds, of which the first
+// g.folds are held out in turn. On large data that is only one. Package choice derives these settings from the data:
+//
+//   - Levels is the most levels to try, and MinLevels how many are tried unless the loss clearly rises.
+//   - NullLoss is the mean loss of the null model, which has only a bias, above that of a perfect model.
+//   - Thorough says that the model is small enough to afford the passes that resolve nearly collinear features.
+//
+// foldSearch (foldsearch.go), which trains all folds in the same passes, also calls tryWeakerPenalty and bestLevel.
 
 const (
 	// A fold's path ends when its validation loss exceeds the lowest so far by clearRise times the null model's loss.
@@ -43,7 +52,9 @@ func (g *GLM) fold() int {
 	return 0
 }
 
-// recordFoldLoss takes the loss of the held-out rows, and begins the next model.
+// recordFoldLoss takes the loss of the held-out rows, which the last pass has summed in g.loss, with their total sample
+// weight in g.weight. It then begins the next model: restart makes the next pass begin a new minimization, from the
+// current weights.
 func (g *GLM) recordFoldLoss() {
 	level := int(-g.level)
 	weight := g.weight
@@ -66,7 +77,11 @@ func (g *GLM) recordFoldLoss() {
 		g.level = -g.bestLevel()
 		g.foldsDone = g.folds
 	}
-	if g.folds > 1 { // start over: this model has seen the next fold's held-out rows
+	// This model has seen the next fold's held-out rows, so the next one starts over. Both the point that workers
+	// evaluate next and the accepted point return to slotStart, which is 0 or the weights of a warm start. Clearing
+	// begun makes the stopping rule measure its gain from there. After a single fold only the final model follows,
+	// which may see all rows, and so keeps the weights.
+	if g.folds > 1 {
 		copy(g.Slot(optim.SlotTrialPoint), g.Slot(slotStart))
 		copy(g.Slot(optim.SlotPoint), g.Slot(slotStart))
 		g.begun = false
@@ -108,8 +123,11 @@ func (g *GLM) tryWeakerPenalty(path []float64) bool {
 func (g *GLM) bestLevel() float64 {
 	sums := slices.Clone(g.heldOutLoss[:g.depth])
 	weight := g.heldOutWeight
-	// nat is one nat of log-likelihood in the units of sums. The losses of foldSearch are predictions, which can be
-	// below 0 for a nearly perfect fit. A negative nat would then make no level good.
+	// nat is one nat of log-likelihood in the units of sums. A row's loss is its negative log-likelihood times the
+	// dispersion. So one nat over all training rows changes their mean loss by dispersion/rows, which is g.noise, and
+	// sums has mean losses times weight. For the squared loss, noise estimates the dispersion from the given loss.
+	// foldSearch extrapolates its losses, which can then be below 0 for a nearly perfect fit. A negative nat would make
+	// no level good.
 	nat := max(0, float64(g.noise(slices.Min(sums)/max(weight, math.SmallestNonzeroFloat64))*weight))
 	for level := range sums {
 		sums[level] += float64(weakCost * nat * float64(max(0, level-g.MinLevels)))

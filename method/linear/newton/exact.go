@@ -12,14 +12,25 @@ import (
 // gatherExact, and after each accepted point stepExactly solves for the next step by a Cholesky factorization. So each
 // trial point costs a single pass.
 //
-// The prior is the weights that the L2 penalty pulls towards: 0, or those of a warm start.
+// A GLM is Newton's method for a linear model. Its objective is the mean loss plus an L2 penalty on the first
+// g.Penalized keys, which g.Factors may scale for each key. The prior (slotStart) is the weights that the penalty pulls
+// towards: 0, or those of a warm start. A slot is a vector with a float for each key, and the Hessian's rows are the
+// slots from slotExact on. The trial point is the weights that a pass evaluates, and a line search accepts or rejects
+// it.
+//
+//   - g.predicted is the change of the objective that the Newton step predicts, and so is negative. g.threshold() is
+//     the largest decrease that the stopping rule finds negligible.
+//   - g.damping, in units of the mean loss, tells workers how much curvature to add to each row. It stays 0 unless
+//     Barrier is above 0, as for losses that are nearly linear far from the decision boundary. NullLoss, the mean loss
+//     of a model with only a bias, bounds it. Rows is the effective number of training rows.
 
 // hessianJitter is the relative increase of the exact Hessian's diagonal. At four times the relative rounding error of
 // a float32, it covers the errors of the workers' sums, which could otherwise make the matrix indefinite.
 const hessianJitter = 1.0 / (1 << 22)
 
-// gatherExact takes the gradient of a trial point and the Hessian. slotProduct gets the gradient
-// of the loss alone, and slotResidual that of the objective.
+// gatherExact takes the workers' sums at a trial point: the gradient followed by the Hessian, the loss, and the sample
+// weight, by which it divides them to get means. slotProduct gets the gradient of the loss alone, and slotResidual that
+// of the objective.
 func (g *GLM) gatherExact(sums []float32, loss, weight float64) {
 	g.loss = loss
 	g.weight = max(weight, math.SmallestNonzeroFloat64)
@@ -45,7 +56,7 @@ func (g *GLM) fromPrior() []float64 {
 	return distance
 }
 
-// hessian returns the Hessian of the loss, with its diagonal raised by a relative margin.
+// hessian returns the Hessian of the loss, with its diagonal raised by the fraction margin.
 func (g *GLM) hessian(margin float64) []float64 {
 	n := g.Keys
 	h := linalg.Doubles(g.State[slotExact*n:][:n*n])
@@ -55,7 +66,9 @@ func (g *GLM) hessian(margin float64) []float64 {
 	return h
 }
 
-// stepExactly takes an exact Newton step from the point that was just accepted.
+// stepExactly takes an exact Newton step from the point that was just accepted. totals has the sums of GLM.Sum, of
+// which termBiases is the squared gradient of the biases. Near the optimum, an information criterion may first change
+// the penalty (criterion.go).
 func (g *GLM) stepExactly(totals []float64) {
 	decrease := g.solve(g.Penalty())
 	// Damping shortens the step, so decrease may underestimate what is left to gain. If the damping dominates the

@@ -10,6 +10,19 @@ import (
 	"parley/ps/optim"
 )
 
+// This file chooses the L2 strength of a small linear model. Its range calls GatherFolds with the workers' sums of each
+// pass, and then Move. It builds on GLM, which is Newton's method for one model, and uses these parts of it:
+//
+//   - The objective is the mean loss plus the penalty. The trial point is the weights that a pass evaluates, and
+//     becomes the accepted point (SlotPoint) if it lowers the objective. initial is the objective at the start.
+//   - solve puts the Newton step into slotStep, and predicted is the negative change of the objective that it promises.
+//     threshold is the largest decrease that is negligible. The damping is curvature that workers add to shorten steps.
+//   - level is the exponent of 10 in the strength, and so falls from 0. depth counts the recorded levels, and path and
+//     heldOutLoss have the mean and the summed validation loss of each. fold() is above 0 until the search has ended.
+//   - noise is one nat of log-likelihood in units of the mean loss.
+//   - With Prior, as in a warm start, the final model's penalty pulls towards the initial parameters, which it keeps in
+//     slotStart. Otherwise it pulls towards 0.
+
 // foldSearch is the optim.FullBatchOptimizer that cross-validates the L2 strength with the exact Hessian, and then
 // trains on all rows as a GLM. New chooses it, and one range has all its parameters (keys).
 //
@@ -206,6 +219,8 @@ func (s *foldSearch) recordLevel(visited bool) bool {
 		step := m.Slot(slotStep)
 		w := m.heldOutWeight
 		linear := linalg.Dot(linalg.Doubles(m.Slot(slotHeldOut)), linalg.Doubles(step))
+		// For a Newton step s, -predicted is s·H·s/2 with the Hessian of the objective. Without the penalty's part,
+		// that is the second-order term of the mean loss.
 		quadratic := -m.predicted - float64(m.Penalty()/2*linalg.SumSquares(step[:m.Penalized]))
 		loss += m.heldOutLoss[0] + linear + float64(w*quadratic)
 		weight += w

@@ -9,6 +9,28 @@ import (
 	"parley/ps/optim"
 )
 
+// This file has GLM, which chooses each pass of Newton's method and decides when to stop. The objective is the mean
+// loss plus an L2 penalty on the first Penalized parameters (keys). The others are biases. The trial point is the
+// weights that a pass evaluates, and the line search accepts or rejects it. The embedded newton has the objective at
+// the start (initial) and at the accepted point (objective), and the negative change that the current step predicts
+// (predicted).
+//
+// The task says what the next pass sums: the gradient with the Hessian or its Diagonal, a Product of the Hessian with a
+// direction of the conjugate gradients, the ValidationLoss of a held-out fold, or nothing (Over).
+//
+// The branches depend on these NewtonSettings, which package choice derives from the data:
+//
+//   - Exact says that workers push the whole Hessian, and Damped that they may add curvature to it, beginning with the
+//     amount Barrier. Thorough says that the model is small enough to resolve nearly collinear columns.
+//   - Prior says that the penalty pulls towards the initial parameters, as in a warm start.
+//   - Rows is the effective number of training rows, and Dispersion the factor between a loss and a negative
+//     log-likelihood. Dispersion is 0 for the squared loss, where it is estimated from the residuals.
+//   - The null model has only a bias. NullLoss is its mean loss above that of a perfect model. Deviance is half its
+//     mean deviance, and is set only for losses whose dispersion falls as the fit improves, such as those of counts.
+//   - Mean is the mean label, or the share of the rarest class. It is 0 if the optimum need not match it.
+//   - Smoothing is above 0 for a loss, such as the pinball loss, whose corner is rounded over a width that shrinks in
+//     stages. It is the first width.
+
 // GLM is Newton's method for the linear kinds. It solves for a step with the exact Hessian
 // (exact.go) or by the conjugate gradients of newton, and can choose its own L2 penalty, by
 // cross-validation (crossvalidate.go, or foldSearch) or by an information criterion (criterion.go).
@@ -158,7 +180,9 @@ func (g *GLM) Sum(dst []float64, lo, hi int) {
 	}
 }
 
-// Move chooses the next pass, given the totals of Sum over all parameters.
+// Move chooses the next pass, given the totals of Sum over all parameters. After a trial point, termDistance is its
+// squared distance from slotStart, and termGradient and termBiases are the squared norms of the whole gradient and of
+// the biases' part. termResidual is r·z, the gradient times the preconditioned gradient.
 func (g *GLM) Move(totals []float64) {
 	g.dispersion = g.Dispersion
 	if g.begun {

@@ -4,7 +4,8 @@ import "math"
 
 // This file has the backtracking line search of Newton's method. The optimizer tries the full step from its accepted
 // point, which costs a pass over the rows. If accepts rejects that trial point, it multiplies the step by Shortening,
-// and tries again.
+// and tries again. The objective is the mean loss plus the L2 penalty, and the accepted point is the best weights so
+// far. GLM.evaluateTrial calls accepts after each such pass. The line search of package lbfgs also uses Shortening.
 
 const (
 	// armijo is the fraction of the predicted decrease that a step must achieve. This customary value accepts nearly

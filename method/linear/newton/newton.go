@@ -8,6 +8,16 @@ import (
 	"parley/ps/optim"
 )
 
+// This file has the vector arithmetic of Newton's method for a linear model, on one range. After each pass over the
+// rows, GLM calls gather with the workers' sums, and Sum for the range's share of some dot products. It then takes a
+// step with their totals over all ranges.
+//
+// The objective is the mean loss plus an L2 penalty on the first Penalized parameters (keys), which Factors may scale
+// for each key. The penalty pulls towards the prior, which is 0 or the weights of a warm start. g is the objective's
+// gradient, and H its Hessian. SlotPoint has the accepted point, which is the best so far, and SlotTrialPoint what the
+// workers evaluate next. The task Diagonal asks them for the gradient and H's diagonal there, and Product for H times
+// that vector. MeanGradient turns such a sum over rows into a mean, and adds the penalty's part.
+
 // newton is a truncated Newton method: from the accepted point w, conjugate gradients
 // minimise the quadratic model of the objective there,
 //

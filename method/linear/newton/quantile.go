@@ -6,6 +6,11 @@ import "parley/internal/param"
 // GLM minimizes it in stages, like an interior point method. The first stage smooths over a large width, and chooses
 // the penalty. Each further stage has a quarter of the width, and starts from the optimum of the stage before. GLM.Move
 // calls nextSmoothingStage whenever a stage has converged.
+//
+// A GLM is Newton's method for a linear model, and g.objective is its mean loss plus the penalty. The width of the
+// corner is in the unit of the predictions, which for the pinball loss is also that of the loss. Thorough says that the
+// model is small, so that more accuracy is affordable. Steps then usually come from the exact Hessian, and otherwise
+// from conjugate gradients.
 
 const (
 	// With Thorough, the stages end when the width is at most exactWidth of both the objective and the first width.
@@ -24,7 +29,9 @@ const (
 // smoothingWidth returns the width of the corner in the current stage. Smoothing is that of the first.
 func (g *GLM) smoothingWidth() float64 { return param.SmoothingAt(g.Smoothing, g.smoothingStage) }
 
-// nextSmoothingStage continues after a stage has converged, unless the corner is narrow enough.
+// nextSmoothingStage continues after a stage has converged, unless the corner is narrow enough. restart begins a new
+// minimization from the current weights. Using up the selections keeps the information criterion (criterion.go) from
+// choosing the penalty again.
 func (g *GLM) nextSmoothingStage() {
 	share := iterativeWidth
 	if g.Thorough {

@@ -20,8 +20,10 @@ type Settings struct {
 	Solver *param.NewtonSettings
 }
 
-// New checks the settings, and returns what creates the optimizer of each range. That is a foldSearch if the folds of a
-// cross-validation can share their passes, and otherwise a GLM. Its errors are Invalid and name the setting.
+// New checks the settings, and returns what creates the optimizer of each range. That is usually a GLM, which trains
+// one model at a time. With Solver.Damped, workers push the exact Hessian, and can do so for all folds of a
+// cross-validation in one pass. The optimizer is then a foldSearch, which trains the folds' models together. Its errors
+// are Invalid and name the setting.
 func New(s Settings) (optim.FullBatch, error) {
 	if err := s.Check(); err != nil {
 		return optim.FullBatch{}, err

@@ -12,6 +12,11 @@ import (
 
 // This file has the vectors that the solver (solver.go) keeps for the keys of its range. It divides them into blocks,
 // which are the unit both of parallel work and of reproducible sums.
+//
+// The solver is a preconditioned L-BFGS for a linear model with one or more outputs. A column has a key for each
+// output, next to each other, and the biases come last. Of the embedded optim.Vectors, State has the slots one after
+// another, each of Keys floats. The penalties apply to the first Penalized positions, and Factors is empty or has a
+// multiplier of the penalties for each. s and y are the changes of the weights and of the gradient in one step.
 
 // The solver stores several floats for each key (parameter), called slots. One slot of all keys forms a vector. The
 // first four are those of package lbfgs.

@@ -7,16 +7,33 @@ import (
 	"parley/internal/rows/coded"
 )
 
-// This file has the part of a worker's pass (pass.go) that is specific to coded blocks. A coded.Block stores some
-// features as fields, which hold one feature for all rows, and the rest as sparse rows. With few outputs, a fieldPass
-// multiplies the fields as they are. With many, addMatrix expands them to a dense coded.Matrix, a few rows at a time.
+// This file has the part of a worker's pass (pass.go) that is specific to coded blocks, the compact form in which a
+// trainer keeps a table. A coded.Block stores some features as fields, which hold one feature for all rows, as
+// dictionary codes or as numbers. It has the rest as sparse rows. For a block with fields, pass.add takes one of two
+// ways. With up to maxCodedOutputs outputs, a fieldPass multiplies the fields as they are. With more, addMatrix copies
+// the numeric ones into a dense coded.Matrix, a few rows at a time, and gets the others as sparse rows.
+//
+// A linear model has one output, or one for each class. A row's margin is its raw score for an output, and its gradient
+// and curvature are the first and second derivatives of its loss by that margin. The pass computes these for one chunk
+// of up to 1,024 rows at a time. A key is a parameter: key c·outputs + k is the weight of column c for output k. The
+// pass's sums are up to three vectors (slots), with an element for each key, over the column's values x:
+//
+//   - Slot 0 has Σ gradient·x, the gradient of the weights.
+//   - Slot 1 has Σ curvature·x, and slot 2 has Σ curvature·x². They exist only if the ranges have asked to refresh the
+//     preconditioner (task.refresh). These derive each column's variance from them, and divide its steps by that.
+//
+// Under a log link or softmax (raisesCurvature), a step can make the loss of a row with extreme values explode. So slot
+// 2 gives such a row a minimum curvature (raiseCurvature in measure.go), which shortens the steps of its columns. That
+// minimum is proportional to the row's excess, the sum of x² - 1 over its nonzeros.
 
 // maxCodedOutputs is the most outputs with which passes use the kernels of coded fields, which take one output at a
 // time. Those of sparse rows and of matrices take several with each vector instruction.
 const maxCodedOutputs = 4
 
-// allowsMatrix reports whether the float32 sums of a coded.Matrix are precise enough. They change the mean loss by
-// about 10⁻⁸, and a tolerance asks the line search to resolve its square.
+// allowsMatrix reports whether the float32 sums of a coded.Matrix are precise enough. If not, Method.Worker does
+// without coded blocks for a model with many outputs. These sums change the mean loss by about 10⁻⁸, and a fit with a
+// Tolerance has to detect relative decreases of Tolerance². A Tolerance of 0 means that the job has set none, and
+// selects a looser stopping rule.
 func (m *Method) allowsMatrix() bool { return m.Tolerance == 0 || m.Tolerance >= 1e-3 }
 
 // matrices has the *coded.Matrix values that no pass is using, so that their buffers are reused.
@@ -44,13 +61,13 @@ type fieldPass struct {
 
 	// margins has what the fields add to the rows' margins. Once a chunk is done, it has that chunk's gradients.
 	margins []float64
-	// hessians has the rows' second derivatives, which weight the sums of values in pass.measure. It is empty unless the
-	// pass refreshes the preconditioner.
+	// hessians has the rows' curvatures, which pass.measure stores. It is empty unless the pass refreshes the
+	// preconditioner.
 	hessians []float64
-	// raised has them after raiseCurvature, and weights the sums of squares. It is empty if it would equal hessians.
+	// raised has the curvatures with their minimum applied, for slot 2. It is empty if it would equal hessians.
 	raised []float64
 
-	excess     []float64        // each row's argument of raiseCurvature; only valid with raised
+	excess     []float64        // each row's excess over its fields; only valid with raised
 	multiplier coded.Multiplier // the kernels of fields, with their buffers
 }
 
@@ -114,8 +131,8 @@ func (f *fieldPass) finish(sums []float64, keys int) {
 		slot := func(s int) coded.Vector[float64] {
 			return coded.Vector[float64]{Data: sums[s*keys+k:], Stride: f.outputs}
 		}
-		// AddSums adds weighted values to its first vector, and weighted squares to its second. See pass.sums for the
-		// three slots.
+		// AddSums adds weighted values to its first vector, and weighted squares to its second. Its last argument has
+		// each row's weight. By now, margins holds the gradients.
 		f.multiplier.AddSums(slot(0), none, f.block.Fields, f.output(f.margins, k))
 		switch {
 		case len(f.raised) > 0:

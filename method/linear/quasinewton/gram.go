@@ -13,6 +13,10 @@ import (
 // This file sums the Gram matrix of the head, which is the set of the most frequent columns. On a trainer,
 // pass.sampleHead hands it a sample of the rows. The last range gets the total, and derives from it the correlations
 // with which it preconditions the steps (head.go).
+//
+// X has the sampled rows, and the diagonal matrix W their weights. A row's weight is the second derivative of its loss
+// divided by the probability of drawing it, so XᵀWX estimates the head's block of the Hessian. A coded block stores a
+// table feature by feature, so the rows that are drawn from it must first be expanded to sparse rows.
 
 // packedGram is the lower triangle, row by row, of the weighted Gram matrix XᵀWX of the n head columns and a column of
 // ones. An extra row n+1 holds counts from the sample: the nonzeros of each head column, then the rows, then the

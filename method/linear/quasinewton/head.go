@@ -8,6 +8,19 @@ import (
 	"parley/internal/storage/record"
 )
 
+// This file has a part of the preconditioner P of L-BFGS, which approximates the inverse Hessian of a linear model.
+// Most of P is diagonal. A diagonal element of the Hessian has a part from the data, the column's variance times the
+// mean second derivative of the loss, and a part from the L2 penalty. The model has one output, or one for each class,
+// and a weight for each column and output.
+//
+//   - The recursion's vector is what the first loop of L-BFGS has left of the gradient, and P is applied to it. y is
+//     the change of the gradient in the last step. y·P·y gives the length of the next step.
+//   - A packedGram is a lower triangle, summed over a sample of the rows with their second derivatives as weights. Its
+//     first n rows have the products of the head columns. Row n has their sums, and then the total weight. Row n+1 has
+//     counts: the nonzeros of each head column, the sampled rows, and the nonzeros outside the head.
+//   - A regular column is one of a dense table whose variance is near 1, as in an embedding. Such columns can be so
+//     collinear that any unequal scaling or damping would spoil the inverse.
+
 // headSolver applies the part of the preconditioner that accounts for correlations among the most frequent columns (the
 // head). It solves with their block of the Hessian, scaled to a unit diagonal. All outputs share that matrix.
 //
@@ -55,9 +68,9 @@ func (h *headSolver) setGram(words []float32) {
 }
 
 // solve applies the inverse of the head's matrix to the recursion's vector, and stores the result in h.solution.
-// entries has the head's shares, then that vector for each output, and then the last change y of the gradient for each
-// output. Both vectors are scaled like the matrix. norm is y·P·y for the diagonal preconditioner, and solve corrects it
-// for the head's correlations.
+// entries has the head's current dataShares, then that vector for each output, and then the last change y of the
+// gradient for each output. Both vectors are scaled like the matrix. norm is y·P·y for the diagonal preconditioner, and
+// solve corrects it for the head's correlations.
 func (h *headSolver) solve(norm float64, entries []float64) {
 	shares := entries[:h.n]
 	solved := h.solution[1:]

@@ -10,6 +10,15 @@ import (
 // This file has what a worker's pass (pass.go) adds when the ranges ask it to refresh the preconditioner. They turn its
 // sums into the means and variances of the columns (preconditioner.go), and into the correlations of the head, which is
 // the set of the most frequent columns (head.go). A row counts with its curvature, the second derivative of its loss.
+//
+// pass.addChunk calls measure for each chunk, which is a run of up to 1,024 rows, and c.trained lists its training
+// rows. A row has a curvature for each of the model's outputs, of which a multiclass model has one for each class.
+// p.sums has three vectors with an element for each key, which is a pair of a column and an output: the gradient, and
+// the two sums of this file. scatter adds a row's values, times a factor for each output, to such a vector.
+//
+// The rows come from a coded block, which may hold features as fields, each for all rows, instead of in the sparse
+// rows. p.fieldPass multiplies those if the model has up to four outputs, and p.matrix the numeric ones if it has more.
+// At most one of the two is set, and neither without fields.
 
 // measure adds a chunk to the statistics of the preconditioner: the moments of the columns, and the Gram matrix of the
 // head. p.hessians must have the weighted curvatures of the chunk's training rows, and measure may raise them. columns is
@@ -29,7 +38,8 @@ func (p *pass) measure(rows *batch.CSR, c chunk, columns int) {
 	var excess [coded.MatrixRows]float64 // the argument of raiseCurvature for the values in p.matrix
 	if p.matrix != nil {
 		p.matrix.AddSums(first, p.hessians, c.trained)
-		p.matrix.Square(excess[:]) // from here on, AddSums adds squares
+		// Square fills in excess, and squares the matrix's values in place, so that AddSums adds squares from here on.
+		p.matrix.Square(excess[:])
 	}
 	for at := 0; at < len(c.trained) && (len(rows.Columns) > 0 || m.raisesCurvature()); at++ {
 		index, values, _ := rows.Known(c.trained[at], columns)
@@ -39,7 +49,7 @@ func (p *pass) measure(rows *batch.CSR, c chunk, columns int) {
 		}
 		if m.raisesCurvature() && f != nil {
 			raiseCurvature(hessians, mean, f.excess[c.trained[at]])
-		} else if p.matrix != nil {
+		} else if p.matrix != nil { // it implies several outputs, and so raisesCurvature
 			raiseCurvature(hessians, mean, excess[c.trained[at]]+linalg.SumSquares(values)-float64(len(values)))
 		} else if m.raisesCurvature() {
 			raiseCurvature(hessians, mean, linalg.SumSquares(values)-float64(len(values)))
@@ -56,6 +66,8 @@ func (p *pass) measure(rows *batch.CSR, c chunk, columns int) {
 	if p.matrix != nil {
 		p.matrix.AddSums(second, p.hessians, c.trained)
 	}
+	// The ranges may postpone the Gram matrix. With this threshold, a row of mean curvature is drawn with the
+	// probability SampleRate, which package choice sets to bound the cost.
 	if len(m.Head) > 0 && p.task.measuresGram() {
 		p.sampleHead(rows, c.trained, columns, mean/m.SampleRate)
 	}

@@ -3,6 +3,12 @@ package quasinewton
 // This file has what the solver (solver.go) does differently with an L1 penalty, under which the method is OWL-QN
 // (Andrew and Gao, 2007). No weight may change its sign within a step, so the step stays in one orthant, where the
 // objective is smooth. slotGradient never includes the L1 penalty, so the L-BFGS history describes the smooth part alone.
+//
+// The solver is L-BFGS on one range. A key is a parameter, a block is some adjacent keys, and a slot is a vector with a
+// float for each key. slotPoint has the accepted point, which is the best so far, and slotGradient the gradient there.
+// slotTrial has the trial point, which the workers evaluate next. line.SetTrial puts it a step away from the accepted
+// point if line.Stepped(), and otherwise at that point. The L1 strength of a key is s.l1 times its factor. It applies
+// to b.penalized(), the start of the block, which normally excludes the biases.
 
 // pseudoGradient returns the derivative of the objective, including the L1 penalty, for the block's key i. At a weight
 // of 0, where the penalty has a kink, it is the one-sided derivative in the direction that lowers the objective, or 0

@@ -11,6 +11,19 @@ import (
 	"parley/trainer"
 )
 
+// This file has a worker's pass over its rows, for the L-BFGS of a linear model. The trial point is the weights that
+// the ranges want evaluated. The model has one output, or one for each class, and a row's margin is its raw score for
+// an output. The weight of column c for output k is at c·outputs + k, and the biases come last.
+//
+// The task is the ranges' instruction. If task.fold is above 0, the rows of that fold are validation rows: they add
+// only their loss, by which the ranges choose the L2 strength. task.refresh also asks for the statistics of the
+// preconditioner (measure.go). These weight a row by its curvature, the second derivative of its loss, and may include
+// the Gram matrix of the head, which is the set of the most frequent columns.
+//
+// Rows come in coded blocks. A block may store features as fields, each of which holds one feature for all rows, and
+// has its other nonzeros as sparse rows. This file handles the sparse rows, and leaves the fields to a fieldPass or a
+// coded.Matrix (fields.go).
+
 // pass is the state of one worker's pass over its rows, in which it sums their losses and the gradient at the trial
 // point. workers.Contribute creates it, calls add for each block of rows, and pushes its contribution. One goroutine uses
 // it.
@@ -41,7 +54,8 @@ type pass struct {
 	squares    []float32 // the squared values of the current row
 }
 
-// newPass begins a pass at the given weights. places is trainer.SparsePass.Places.
+// newPass begins a pass at the given weights. A worker numbers only the columns that its rows use, and places returns
+// these numbers for some of the model's columns, or -1 for those that it lacks.
 func (w *workers) newPass(worker param.Worker, weights []float32, places func(columns []uint32) []int) *pass {
 	m := w.method
 	p := &pass{
@@ -187,7 +201,8 @@ func (p *pass) validate(rows *batch.CSR, from int) {
 	limit := p.method.MaxExcess
 	null := p.nullLosses
 	if limit > 0 {
-		// The null model has only a bias. The derivatives of validation rows are not needed, so their room is reused.
+		// The null model has only a bias, which AddOffsets supplies. The derivatives of validation rows are not needed,
+		// so their room is reused.
 		margins := p.gradients[from:]
 		bias := []float32{0}
 		p.Plan.Scaling.AddOffsets(bias)
@@ -211,6 +226,7 @@ func (p *pass) validate(rows *batch.CSR, from int) {
 // selectRows divides the rows from first up to end into training and validation rows.
 func (p *pass) selectRows(rows *batch.CSR, first, end int) chunk {
 	p.parts = buffer.Resize(p.parts, end-first)
+	// A part is a fold, from 1 to param.Parts. If none is held out, all rows of the training set get part 1.
 	p.rows += int64(p.Plan.TrainingParts(p.parts, rows, first, p.task.fold > 0))
 	for i := 0; rows.Weights != nil && i < len(p.parts); i++ {
 		if rows.Weights[first+i] == 0 {

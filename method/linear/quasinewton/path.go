@@ -9,6 +9,28 @@ import (
 	"parley/ps/optim"
 )
 
+// This file decides when the L-BFGS fit of a linear model has converged. The objective is the mean training loss plus
+// the penalties. Each pass over the rows evaluates a trial point, and passSums has its totals. If the line search
+// accepts that point, it counts as a step. The prior is the weights that the L2 penalty pulls towards: 0, or those of a
+// warm start. g is the gradient, and P the diagonal approximation of the inverse Hessian. The model has one output, or
+// one for each class, each with a bias.
+//
+// Of the embedded task, fold is the held-out fold, or 0 in the final fit. stage counts how often the smoothing has been
+// narrowed, and over ends training. The branches also depend on these settings, which package choice derives:
+//
+//   - Tolerance is run.tolerance if the job asks for the exact optimum. With 0, the fit ends sooner, when more steps
+//     would hardly change its predictions.
+//   - Rows is the effective number of training rows, and Dispersion the factor between a loss and a negative
+//     log-likelihood. Dispersion is 0 for the squared loss, where it is estimated from the residuals.
+//   - Deviance is half the mean deviance of the null model, which has only biases. It is above 0 only for losses whose
+//     dispersion falls as the fit improves, such as those of counts.
+//   - Smoothing is the first width over which the corner of the pinball loss is rounded, and 0 for a loss without
+//     stages.
+//   - Means has the mean label of each output, and is empty if the optimum need not match them.
+//   - Thorough says that the model is small, so that passes are cheap. OneFold says that the job has taken its penalty
+//     from an earlier one, and would otherwise have searched with a single fold.
+//   - The levels up to the index Strong rarely overfit, and Usual is that of a typical best strength.
+
 // path follows the regularization path: it decides which objective the solver minimizes, and when it has converged.
 // Every range has an identical copy, whose advance the solver calls for each accepted point.
 //

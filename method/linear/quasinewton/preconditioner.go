@@ -18,6 +18,17 @@ import (
 // the output's mean curvature (second derivative of the loss), plus the L2 strength. For the head columns, which are
 // the most frequent ones, P also accounts for correlations (head.go). Means and variances weight the rows by their
 // curvature for each output.
+//
+// A model has one output, or one for each class, and a key is the weight of a column for an output. A block is some
+// adjacent keys of the range, and a slot is a vector with a float for each key. The recursion's vector, in slotWork, is
+// what the first loop has left of the gradient. s.curvature has each output's mean curvature, and s.weight the total
+// weight of the training rows. The L2 strength is that of the regularization path plus the job's own, s.l2, which has a
+// factor for each key. Package choice derives these settings:
+//
+//   - Dense says that most columns are numbers that every row has. Head lists the head columns, and the first HeadAfter
+//     passes do without their correlations.
+//   - Damping is the least L2 strength in the preconditioner, which keeps its diagonal away from 0.
+//   - BoundSteps is for losses whose curvature changes much within a few units of the margin, a row's raw score.
 
 // meanOf returns the mean of some numbers.
 func meanOf(x []float64) float64 { return linalg.Sum(x) / float64(len(x)) }
@@ -142,7 +153,8 @@ func (s *solver) lastChange(inverse, centered []float32, b block) {
 }
 
 // sumNorms computes a block's part of two sums with the diagonal preconditioner P: y·P·y for the last change y of the
-// gradient, which gives lbfgs.Recursion.Scale, and in the final fit g·P·g, which gives path.decrement.
+// gradient, which gives the length of the next step (lbfgs.Recursion.Scale), and g·P·g for the gradient g, which gives
+// the decrease that is left (path.decrement). Only the final fit, which holds out no fold, needs the second.
 func (s *solver) sumNorms(b block, terms []float64) {
 	n := b.hi - b.lo
 	memory := s.scratch.Get(3 * n)
@@ -170,6 +182,10 @@ func (s *solver) eachHeadColumn(visit func(i int, b block)) {
 // broadcastHead fills in the entries that headSolver.solve needs, for the head columns that this range stores. The
 // head's matrix has a unit diagonal, so a gradient is multiplied by the root of the diagonal preconditioner. The
 // recursion's vector has been multiplied by all of it already, and is therefore divided by the root.
+//
+// The entries are each column's share, then the recursion's vector for each output, and then y_0 for each output. A
+// share is the fraction of the column's diagonal element that comes from the data rather than the penalty, averaged
+// over the outputs. It is negated to mark a regular column.
 func (s *solver) broadcastHead(entries []float64) {
 	n := len(s.Head)
 	inverse := make([]float32, s.Outputs)
@@ -194,7 +210,8 @@ func (s *solver) broadcastHead(entries []float64) {
 }
 
 // applyHead replaces the head columns' elements of the recursion's vector by those in a headSolver.solution, and sets
-// lbfgs.Recursion.Scale. Multiplying by the root of the diagonal preconditioner undoes the scaling of the head's matrix.
+// lbfgs.Recursion.Scale. solution has y·P·y, and then the head's elements for each output. Multiplying by the root of
+// the diagonal preconditioner undoes the scaling of the head's matrix.
 func (s *solver) applyHead(solution []float64) {
 	inverse := make([]float32, s.Outputs)
 	s.eachHeadColumn(func(i int, b block) {

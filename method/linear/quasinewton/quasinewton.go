@@ -14,6 +14,17 @@ import (
 
 // This file has Method, which package method creates for a job, and what the method's two halves tell each other: the
 // solver of each range (solver.go) sends a task and a rangeMessage, and the workers (worker.go) return passSums.
+//
+// The method is L-BFGS for a large linear model, with one output or one for each class. A key is a parameter, and a
+// range keeps several floats (slots) for each. An epoch evaluates a trial point, which is a candidate for the weights,
+// and computes the next one. That needs sums over the keys of all ranges, which cannot talk to each other. So each
+// range adds its part to its responses to pulls, and worker 0 pushes the totals back.
+//
+//   - The preconditioner scales the gradient by the variances of the columns, which come from their moments: the sums
+//     of their values and squares. For the head, the most frequent columns, it also uses their Gram matrix.
+//   - The path is a sequence of decreasing L2 strengths, called levels. A search chooses one by holding out folds of
+//     the rows, and the final fit then uses all rows.
+//   - Quantile regression rounds the corner of its pinball loss, over a width that shrinks in stages.
 
 // These are the rounds of an epoch, in order. Only the first reads the data.
 const (
@@ -51,6 +62,7 @@ func New(j *job.Job) *Method {
 		maxPasses:      j.Run.Epochs,
 		shortcut:       j.StartingPoint != nil,
 	}
+	// With KeepsPenalty, a warm start keeps the job's own penalty beside the one that the search chooses.
 	if m.folds == 0 || m.KeepsPenalty {
 		m.l2 = j.Model.L2
 	}
@@ -66,7 +78,8 @@ func (m *Method) Pulled() int { return 1 }
 // Server implements method.Method.
 func (m *Method) Server(param.Span) ps.Method { return m }
 
-// Check implements ps.FullBatch. A block must not be divided among ranges, or the rounding of sums would depend on them.
+// Check implements ps.FullBatch. Sums over keys are computed in blocks of BlockKeys. A block must not be divided among
+// ranges, or the rounding of sums would depend on them.
 func (m *Method) Check(spec ps.Spec) error {
 	if size := m.BlockKeys(); size < 1 || spec.Span.Lo%param.Key(size) != 0 {
 		return fmt.Errorf("parameters %v do not start at a multiple of %d", spec.Span, size)
@@ -74,7 +87,7 @@ func (m *Method) Check(spec ps.Spec) error {
 	return nil
 }
 
-// NewState implements ps.FullBatch.
+// NewState implements ps.FullBatch. Without AllKeys, a range stores only the keys of the columns that some row uses.
 func (m *Method) NewState(spec ps.Spec) ps.State {
 	return ps.NewSparseState(spec, newSolver(m, spec.Span), m.AllKeys)
 }

@@ -12,6 +12,12 @@ import (
 //
 // solver.Attachment calls the methods that sum or broadcast, and solver.Step hands their totals over all ranges to
 // firstLoop and secondLoop. s_i and y_i are the changes of the weights and of the gradient i steps ago.
+//
+// A linear model has a bias for each of its Outputs. A block is some adjacent parameters of the range, and a slot is a
+// vector with a float for each parameter. The recursion's vector, in slotWork, begins as the gradient and ends as the
+// direction. slotMean has the mean of each parameter's column. The history has room for History pairs of s_i and y_i,
+// of which Kept are in use. The first loop subtracts Alpha[i]·y_i from the vector, and the second adds multiples of the
+// s_i. The trial point is the weights that the workers evaluate next.
 
 // recursionFields lists the state of these rounds, in the order in which checkpoints store it.
 func (s *solver) recursionFields() record.Fields {

@@ -10,6 +10,23 @@ import (
 // This file chooses the L2 strength by validation. path.advance calls search for each accepted point while a fold of the
 // rows is held out. The search tries a sequence of decreasing strengths, called levels, in each fold, and then starts
 // the final fit with the best one. Its thresholds trade passes against how well the strength is chosen.
+//
+// A step is an accepted step of L-BFGS, and p.steps counts those at the current level. p.decreases has what the last
+// ones lowered the objective by, latest first. The objective is the mean training loss plus the penalties. The path's
+// penalty is strength/2 times the squared distance (termDistance) from the prior, which is 0 or the weights of a warm
+// start. Level 0 is so strong that the fit stays at the prior. The result is an action: takeStep goes on, startOver
+// returns to the prior, and reevaluate repeats the pass at the same weights, for other rows.
+//
+//   - Strengths has the levels. Those up to the index Strong rarely overfit, and Usual is the index of a typical best
+//     one. Thorough says that the model is small enough for a longer search.
+//   - The null model has only biases, and NullLoss is its mean loss above that of a perfect model. Deviance is above 0
+//     for losses, such as those of counts, whose dispersion falls as the fit improves. Their values may have an unknown
+//     offset, so rules that use the size of the loss apply only if Deviance is 0.
+//   - p.noise is the dispersion divided by Rows, the effective number of rows. That is one nat of log-likelihood in
+//     units of the mean loss. p.scale is about what the fit has gained so far, and roughShare of it is negligible here.
+//   - p.stuck says that two line searches in a row have failed. p.convergesFast says that the last step has gained at
+//     most a tenth of the one before, in a job that is large enough to rely on that.
+//   - In a regression the losses of validation rows are capped, and pass.clipped is the sum of what that has removed.
 
 const (
 	// A level has settled when one step changes the losses by less than settledShare times the change of the validation

@@ -12,6 +12,28 @@ import (
 	"parley/trainer"
 )
 
+// This file takes a range through the rounds of a preconditioned L-BFGS for a linear model. The model has one output,
+// or one for each class. A key is the weight of a column for an output, and the biases come last. A slot is a vector
+// with a float for each of the range's s.Keys stored keys, and a block is some adjacent keys.
+//
+// The first round of an epoch is a pass, in which the workers evaluate the trial point (slotTrial). If the line search
+// accepts it, it becomes the accepted point (slotPoint). The other rounds exchange sums over all keys: each range sends
+// its part to worker 0, which pushes the totals back. The history has pairs s and y, the changes of the weights and of
+// the gradient in recent steps. The preconditioner uses the columns' variances, with rows weighted by their curvature
+// (the second derivative of the loss), and the Gram matrix of the head, which is the most frequent columns. The path
+// lowers the L2 strength level by level, and may choose it by validation on s.folds folds.
+//
+// The branches depend on these settings, which package choice derives from the job and the data:
+//
+//   - Prior says that the L2 penalties pull towards the initial weights (slotPrior) instead of 0, as in a warm start.
+//     With KeepsPenalty only the path's penalty does so. Factors, unless it is empty, scales the job's own for each
+//     key.
+//   - Dense says that most columns are numbers that every row has. The first HeadAfter passes do without the Gram
+//     matrix. BoundSteps marks a loss whose curvature changes much within a step. Dispersion is 0 for the squared loss.
+//   - NullLoss is the mean loss of the null model, which has only biases, above that of a perfect model. Deviance is
+//     above 0 for counts and a few other losses. Means has each output's mean label, and is nil for losses whose
+//     optimum need not match it, such as the hinge. AllKeys says that ranges also store the columns that no row has.
+
 // solver is the part of the method that runs on a parameter server, for one range. It implements ps.SparseSolver. Its
 // objective is the mean loss, plus the job's penalties, plus an L2 penalty whose strength the path sets.
 //

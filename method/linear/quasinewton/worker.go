@@ -11,6 +11,13 @@ import (
 // This file is the trainer's half of the method. In each round, trainer.Host calls Keys, pulls from all ranges, calls
 // Read, and then Contribute for each worker. In the first round of an epoch, the workers pass over their rows (pass.go).
 // In the others, worker 0 only pushes the totals of the ranges' messages back to them.
+//
+// The method is L-BFGS for a linear model. The model has one output, or one for each class, and a row's margin is its
+// raw score for an output. The ranges choose the trial weights that a pass evaluates. They need sums over all
+// parameters, but cannot talk to each other. So each attaches a rangeMessage to its response to a pull. It has the
+// task, which is the instructions for the next pass, partial sums, and entries, which are values that one range
+// broadcasts to all. At times it also has a part of the Gram matrix of the head, the most frequent columns, from which
+// the last range computes a preconditioner.
 
 // model is a linear model with any number of outputs.
 type model interface {
@@ -36,9 +43,12 @@ type workers struct {
 
 // Worker implements method.Method.
 func (m *Method) Worker(h *trainer.Host) trainer.FullBatch {
+	// Without AllKeys, the ranges store only the columns that some row uses.
 	w := &workers{SparseWorkers: trainer.NewSparseWorkers(h, !m.AllKeys), method: m}
 	w.model = w.Model.(model)
-	if m.Outputs <= maxCodedOutputs || m.Dense && m.allowsMatrix() { // the cases for which fields.go has kernels
+	// Coded blocks have kernels (fields.go) for few outputs. For many, they have them only for a Dense table, most of
+	// whose columns are numbers, and only if float32 sums are precise enough.
+	if m.Outputs <= maxCodedOutputs || m.Dense && m.allowsMatrix() {
 		w.UseBlocks()
 	}
 	return w
@@ -50,13 +60,16 @@ func (w *workers) Keys(round param.Round) *trainer.ColumnPartition {
 	return w.Partition(w.inPass)
 }
 
-// Read implements trainer.FullBatch. It reads the ranges' messages and, before a pass, the trial weights.
+// Read implements trainer.FullBatch. It reads the ranges' messages and, before a pass, the trial weights. front is the
+// worker that has pulled them for the whole trainer.
 func (w *workers) Read(front *trainer.Worker) (over bool, err error) {
 	if err := w.readMessages(front.Attachment); err != nil || !w.inPass {
 		return false, err
 	}
 	w.weights = front.State()
-	w.Plan.Scaling.AddOffsets(w.weights) // the ranges store the biases relative to the null model
+	// The ranges store the biases relative to those of the null model, which ignores the features.
+	w.Plan.Scaling.AddOffsets(w.weights)
+	// Quantile regression rounds the corner of its loss. The width begins at Smoothing, and shrinks with each stage.
 	if first := w.method.Smoothing; first > 0 {
 		w.model.(trainer.Smoother).Smooth(param.SmoothingAt(first, w.task.stage))
 	}

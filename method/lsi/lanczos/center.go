@@ -9,7 +9,12 @@ import (
 
 // This file implements model.center, which makes the decomposition a principal component analysis. A first pass,
 // stageMean, finds the mean of each column: workers call sumColumns, and ranges call setMean. In later passes, workers
-// correct their products by a centering. The notation is that of Lanczos.
+// correct their products by a centering.
+//
+// The product is W = AᵀA·P, where A has the rows of the data, and P, the panel, has the few vectors that a pass
+// multiplies. P and the ranges' matrices have a row for each column of the data, and two more in which the model saves
+// its singular values and residuals. A range has t.rows of these rows, of which the first t.columns belong to columns
+// of the data. The model has Plan.Width parameters for each: one for each topic, and then the mean.
 
 // centering corrects a worker's product with its sparse rows A, so that it equals the product with the centered rows
 // A - 1·μᵀ. These would be dense, and are never formed:
@@ -53,7 +58,8 @@ func (c centering) observe(y []float32) {
 }
 
 // sumColumns returns a worker's contribution to stageMean. The part for a range has the weighted sums of its columns,
-// the total weight of the rows, and then the given result of hostWorkers.totals.
+// the total weight of the rows, and then totals, the encoded float64s with which every contribution to a pass ends
+// (hostWorkers.totals).
 func (p *hostWorkers) sumColumns(a trainer.Assignment, totals []float32) (*trainer.Contribution, error) {
 	sums := make([]float64, p.rows())
 	total := 0.0
@@ -76,9 +82,10 @@ func (p *hostWorkers) sumColumns(a trainer.Assignment, totals []float32) (*train
 	return c, err
 }
 
-// setMean computes the column means from the sum of the workers' results of sumColumns. In an update (see update.go),
-// that sum ends with the diagonal of D, whose last element is the weight of the earlier rows. The mean is then over
-// both the earlier and the new rows, and the last column of E becomes the earlier mean minus the new one.
+// setMean computes the column means from the sum of the workers' results of sumColumns. In an update of an earlier
+// model (see update.go), the last element of that sum is the total weight of the earlier rows, and t.earlier has the
+// earlier parameters. The mean is then over both the earlier and the new rows. The earlier mean is replaced by its
+// difference from the new one, which later passes need to center the earlier rows anew.
 func (t *rangeState) setMean(totals []float64) {
 	k := t.method.Topics
 	rows := max(totals[t.rows], tiny)

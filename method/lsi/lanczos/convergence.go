@@ -16,6 +16,22 @@ import (
 //
 // The iteration only estimates residuals, and rounding errors can mislead its estimates. So these decisions rest on the
 // vectors X as they would be saved, and on their measured products W = AᵀA·X.
+//
+// A is the data matrix. X has a column for each of the k topics, which approximates an eigenvector of AᵀA. Its
+// eigenvalue is θ = σ², and σ₁ is the largest singular value. The ranges sum products of X and W over their rows, and
+// worker 0 gets the totals in the two rounds (phases 1 and 2) after the pass that completes W. An epoch is one pass.
+//
+// A cycle is a Lanczos iteration from random directions, followed by this measurement. The action examine asks for the
+// sums of checkSubspace. refine improves X within the span of X and W, and measures it again. relock also improves X,
+// but then begins another cycle, in which its converged columns are locked: they stay fixed, and the iteration looks
+// for the others. p.locked is their number, and p.precise says that this is not the first cycle.
+//
+// The control is what worker 0 remembers. Its counts are of leading topics:
+//
+//   - complete counts those among which the iteration cannot have missed a singular value, and verified those of them
+//     that meet the tolerance. best is the most that any cycle has found, and failures counts the cycles since then.
+//   - refined says that this cycle has refined X already. cut is the round in which the method was asked to finish
+//     early, as by a time limit, or 0.
 
 const (
 	// unitRoundoff is the largest relative error of rounding to float32.
@@ -116,7 +132,8 @@ func (l *Lanczos) checkSubspace(p position, totals []float64, epoch int, state *
 	xw := totals[k*k : 2*k*k]
 	ww := totals[2*k*k:]
 	s := newSubspace(xx, xw, ww, k)
-	// A rank counts only if a cycle has searched beyond it, from new random directions.
+	// size.rank is the number of values that are not clearly 0. It counts only if a cycle has searched beyond it, from
+	// new random directions. An update of an earlier model is never refused.
 	if rank := size.rank(s.values, state.smallness); rank < k && p.precise && rank <= p.locked && !l.Update {
 		return decision{}, nil, param.Errorf(param.Invalid,
 			"model.topics %d: the data has only %d nonzero singular values: set it to %d or less",
@@ -145,7 +162,8 @@ func (l *Lanczos) checkSubspace(p position, totals []float64, epoch int, state *
 	cycleFits := c.cut == 0 && passesLeft >= 2*((k-lockable)/l.Block+2)
 	// Two cycles in a row without progress show that more would not help.
 	worthCycle := found < k && c.failures < 2
-	// mixed says that the columns of X miss the tolerance as they are, so that the Ritz vectors may be better.
+	// mixed says that the columns of X miss the tolerance as they are, so that the Ritz vectors may be better. The huge
+	// scale makes that tolerance relative to σ₁ alone.
 	mixed := c.verified < k || l.converged(saved, plain, math.MaxFloat32) < k
 	switch {
 	case worthCycle && cycleFits:
@@ -167,7 +185,8 @@ func (l *Lanczos) checkSubspace(p position, totals []float64, epoch int, state *
 	return decision{action: accept}, nil, nil
 }
 
-// subspace is the Rayleigh-Ritz decomposition of AᵀA within the span of X.
+// subspace is the Rayleigh-Ritz decomposition of AᵀA within the span of X. Its Ritz values and vectors are the best
+// approximations to eigenvalues and eigenvectors that combinations of X's columns give.
 type subspace struct {
 	// k is the number of columns of X. The matrices below are k×k.
 	k int

@@ -15,6 +15,13 @@ import (
 // This file computes a worker's product AᵀA·P, where A has the worker's rows and P is the panel. That is the only step
 // of the method that reads the data. hostWorkers.multiply calls gramMultiplier.begin for each stripe of the panel's
 // columns, and then halfProduct.finish for each range.
+//
+// The panel is the few vectors that a pass multiplies, as the columns of a matrix. P and the product thus have a row
+// for each column of the data, and each range gets some consecutive rows of the product. A stripe is some adjacent
+// columns of the panel. A wide panel is multiplied stripe by stripe, which bounds the memory of the sums.
+//
+// With model.center, A stands for the rows minus their mean μ, which would be dense. So each row of Y = A·P starts from
+// center.shift = -μᵀP, center.total collects minus the sum of Y's rows, and finish adds μ times that total.
 
 // gramMultiplier multiplies panels by the Gram matrix AᵀA of a worker's rows A. It caches as many of the last shards as
 // fit in memory, both by row and by column. For those it can sum each row of the product in place, whereas the other
@@ -94,7 +101,8 @@ func (g *gramMultiplier) add(to, rows *batch.CSR) {
 	}
 }
 
-// rowWeight returns the sample weight of a row. The row counts that many times in AᵀA and in the mean.
+// rowWeight returns the sample weight of a row. The row counts that many times in AᵀA and in the mean. Jobs from older
+// releases, for which WeightsSVD is false, ignore the weights.
 func rowWeight(p *plan.Plan, rows *batch.CSR, i int) float64 {
 	if !p.Job.Run.WeightsSVD() {
 		return 1

@@ -13,6 +13,10 @@ import (
 
 // This file has what the rest of Parley asks of model.kind lsi outside its rounds: the check of a plan, the report and
 // the warnings of a finished job, and the cost of an epoch. Callers find these hooks through method.HooksOf.
+//
+// lsi is a truncated singular value decomposition of the data. A topic is a singular vector, and a term is a column of
+// the data, such as a word. An epoch is one pass of block Lanczos: workers multiply the data with a panel of
+// Model.Panel vectors, each with an element for every term, and the servers add the product to an orthonormal basis.
 
 // Hooks are the kind.Hooks of lsi.
 type Hooks struct {
@@ -20,8 +24,8 @@ type Hooks struct {
 	topic.Hooks
 }
 
-// Check rejects more topics than the data matrix has singular values. An update is exempt, since the earlier model
-// supplies enough.
+// Check rejects more topics than the data matrix has singular values. An update of the model in model.init is exempt,
+// since the earlier model supplies enough.
 func (Hooks) Check(p *plan.Plan) error {
 	topics := p.Job.Model.Topics
 	most := min(p.TrainRows, p.Train.Columns)
@@ -33,8 +37,9 @@ func (Hooks) Check(p *plan.Plan) error {
 	return nil
 }
 
-// Report lists the topics with their singular values and residuals in place of shares. measured has the singular values
-// of all topics, followed by their residuals.
+// Report lists the topics in the report of a job. Where other topic models give each topic's share, it gives the
+// singular value and the residual, which tells how well the topic has converged. measured has the singular values of
+// all topics, followed by their residuals. terms has the encoded top terms of the topics.
 func (h Hooks) Report(r *artifact.Report, measured []float64, terms []byte) {
 	values, residuals := measured[:len(measured)/2], measured[len(measured)/2:]
 	h.Hooks.Report(r, values, terms)

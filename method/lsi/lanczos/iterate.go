@@ -11,7 +11,24 @@ import (
 // This file has worker 0's decision at the end of each epoch of the Lanczos iteration, in phase 2 of stageIterate. It
 // either extends the basis V by a block, restarts with the best vectors because V is full, or finishes because they
 // seem to have converged. The eigenvalues of the small matrix T = VᵀAᵀAV approximate those of AᵀA, and tell how far the
-// iteration is (ritz.go). Lanczos.decideRound calls decideIteration. The notation is that of Lanczos.
+// iteration is (ritz.go). Lanczos.decideRound calls decideIteration.
+//
+// A is the data matrix, and the method wants an eigenvector of AᵀA for each topic. V is orthonormal, and has p.m
+// columns in blocks of b = Block, up to Basis + p.extra. An epoch is one pass, which computes W = AᵀA·P for the last
+// block P, the panel. Phase 1 has replaced W by (W - V·H)·R⁻¹, and state.h and state.r have H and R. Phase 2 repeats
+// that with H' = VᵀW and G' = WᵀW, which give the factor R' and the matrix S' that orthonormalizes the next panel.
+//
+//   - A Ritz pair is an eigenvalue θ of T with the combination x of V's columns that its eigenvector gives. Its
+//     residual is ‖AᵀA·x - θ·x‖. A check computes these pairs. A ritzPairs.combination has their coefficients and
+//     values.
+//   - A column of V is empty if its product depended on the others. state.vectors counts the columns that are not, and
+//     state.largest is the largest diagonal element of T outside the locked columns.
+//   - A cycle is an iteration from random directions, followed by passes that measure its result. One cycle resolves
+//     singular values up to a ratio of maxCycleRatio. In later cycles p.precise is set, and the first p.locked columns
+//     of V are vectors that have converged. The other columns that are not empty are active.
+//   - The leading topics are complete as far as no larger eigenvalue can be missing among them. control.best is the
+//     most that earlier cycles have left complete and converged.
+//   - control.cut is above 0 once the method has been asked to finish early, as by a time limit.
 
 // decideIteration returns the next action, with H', S' and the panel's columns of T. For restart and finish, a
 // ritzPairs.combination follows. h and g are H' and G' (see Lanczos). It updates the control of the state.
@@ -19,6 +36,7 @@ func (l *Lanczos) decideIteration(p position, epoch int, h, g []float64, state *
 	decision, record.Fields, error) {
 	b := l.Block
 	m := p.m
+	// rank is the number of columns of the next panel that are not empty. With 0, the Krylov space is exhausted.
 	r, s, rank := secondFactor(h, g, b)
 	// The first epoch only orthonormalizes the product of the random panel, which begins the basis.
 	if m == 0 {
@@ -107,6 +125,8 @@ func (l *Lanczos) estimate(p position, epoch int, s *ritzPairs, c *control) (end
 	if p.precise {
 		tolerance /= 4 // a margin, so that the measurement does not miss again
 	}
+	// Only the first needed active pairs have to converge in this cycle. residualUnit is the residual that a tolerance
+	// of 1 would allow for a value, and unitRoundoff is the relative rounding error of float32.
 	needed, complete := l.goal(p, s, last)
 	worst := 0.0
 	onlyRounding := true

@@ -7,13 +7,16 @@ import (
 	"parley/internal/linalg"
 )
 
-// This file has worker 0's part in turning the product W into the next block of the basis V, which must be orthonormal
-// and orthogonal to V. The rows of W are spread over the ranges, so the method is Cholesky QR, which needs only small
-// sums over them. It is applied twice, since rounding errors leave a single projection inaccurate where most of W
-// cancels. Lanczos.decideRound calls firstFactor in phase 1, and decideIteration calls secondFactor in phase 2.
+// This file has worker 0's part in turning W, the b vectors that a pass of block Lanczos has computed, into the next
+// block of the basis V. That block must be orthonormal and orthogonal to V. The rows of W are spread over the ranges,
+// so the method is Cholesky QR, which needs only small sums over them. It is applied twice, since rounding errors leave
+// a single projection inaccurate where most of W cancels. In the round after the pass, Lanczos.decideRound calls
+// firstFactor, and in the next one decideIteration calls secondFactor. Each time the ranges then replace W by (W -
+// V·h)·S.
 //
 // Both get the coefficients h of a projection W ← W - V·h, and the b×b Gram matrix g = WᵀW before it. Since V is
-// orthonormal, the Gram matrix after it is g - hᵀh.
+// orthonormal, the Gram matrix after it is g - hᵀh. All matrices are row-major with b columns, and tiny is a positive
+// number that stands for 0.
 
 // firstFactor returns an upper triangular R with RᵀR ≈ g - hᵀh, and its inverse S.
 //
@@ -42,8 +45,8 @@ func firstFactor(h, g []float64, b int) (r, s []float64, illConditioned bool) {
 }
 
 // secondFactor returns S, for which Q = (W - V·h)·S has orthonormal columns, and R with W - V·h = Q·R. It is
-// Gram-Schmidt on the coefficients, with the longest remaining column first. A column of Q is left empty if it would
-// consist of rounding errors, and rank counts the others.
+// Gram-Schmidt on the coefficients, with the longest remaining column first. A column of Q is left empty, that is all
+// zeros, if it would consist of rounding errors, and rank counts the others.
 func secondFactor(h, g []float64, b int) (r, s []float64, rank int) {
 	// Below this share of the squared lengths that have cancelled in it, float64 knows a squared length less well than
 	// the float32 basis needs.

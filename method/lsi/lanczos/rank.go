@@ -12,6 +12,10 @@ import (
 // topics than the data's rank is refused, but only on clear evidence. In doubt it saves its model, with a warning.
 // Worker 0 calls shape.rank from Lanczos.checkSubspace, and all workers supply the scale of their data by
 // hostWorkers.smallness.
+//
+// A topic is a singular vector of the data matrix A. The values here are the computed eigenvalues of AᵀA, which are the
+// squared singular values. unitRoundoff is the relative rounding error of float32, and underflow is the eigenvalue
+// below which float32 products lose digits.
 
 // shape is the size of the data matrix.
 type shape struct {
@@ -22,7 +26,8 @@ type shape struct {
 }
 
 // rank returns the number of nonzero eigenvalues among the descending values, or the number of all if that is in doubt.
-// smallness is the sum of hostWorkers.smallness over the workers.
+// smallness is the sum of hostWorkers.smallness over the workers, and so at least 1/x² for the typical entry x of any
+// row or column.
 //
 // The rest counts as 0 if rounding the data to float32 explains it, and a wide gap separates it from the others. It
 // must also be far below the entries of every row and column. Otherwise a huge one may merely hide the others.
@@ -84,6 +89,7 @@ func (p *hostWorkers) smallness(a trainer.Assignment) (largest float64, err erro
 				continue
 			}
 			var row magnitude
+			// A row of weight w counts in AᵀA as if its values were √w times as large.
 			scale := math.Sqrt(rowWeight(p.Plan, rows, i))
 			index, values, _ := rows.Known(i, int(p.Plan.Train.Columns))
 			for j, column := range index {

@@ -10,8 +10,13 @@ import (
 
 // This file has the Rayleigh-Ritz step of the iteration. If T = VᵀAᵀAV has the eigenvalue θ with the eigenvector y,
 // then θ and V·y approximate an eigenvalue of AᵀA and its eigenvector, and are called a Ritz pair. Worker 0 computes
-// these pairs at each convergence check (Lanczos.check), and goal says which of them must converge. The notation is
-// that of Lanczos.
+// these pairs at each convergence check (Lanczos.check), and goal says which of them must converge.
+//
+// A is the data matrix, and the method wants its Topics largest singular values, which are the roots of these
+// eigenvalues. V is the orthonormal Lanczos basis, with p.m columns in blocks of Block. A cycle is one iteration from
+// random directions. What it cannot resolve is left to a later cycle, whose V begins with p.locked locked columns: the
+// eigenvectors that have converged so far. A column is empty, and has 0 on the diagonal of T, if the iteration found no
+// independent direction for it. When V is full, a restart keeps restartSize Ritz vectors.
 
 // ritzPairs are the approximate eigenvalues and eigenvectors of AᵀA that the basis contains. The locked columns are
 // such vectors already. The others come from the part of T that belongs to the active columns: those that are neither
@@ -33,8 +38,9 @@ type ritzPairs struct {
 	residuals []float64
 }
 
-// newRitzPairs decomposes T. r is the b×b factor of the next panel. whole says that the vectors will surely be needed.
-// It overwrites t.
+// newRitzPairs decomposes the m×m matrix T, which it overwrites. r is the b×b matrix R of the Lanczos relation: the
+// part of AᵀA times V's last block that lies outside V is Q·R, where Q is the next, orthonormal block. whole says that
+// the vectors will surely be needed.
 func newRitzPairs(p position, t, r []float64, b int, whole bool) *ritzPairs {
 	s := &ritzPairs{m: p.m}
 	for i := range p.m {
@@ -149,8 +155,8 @@ func (l *Lanczos) goal(p position, s *ritzPairs, last float64) (needed, complete
 		needed = n
 		complete = min(complete, n+countFrom(s.locked, s.values[n-1]))
 	}
-	// If the topics span more than one cycle resolves, it aims only at those within ownScale of its largest singular
-	// value.
+	// If the topics span more than one cycle resolves, it aims only at those within the factor ownScale (32) of its
+	// largest singular value.
 	if needed > 0 && s.values[0] > maxCycleRatio*maxCycleRatio*last {
 		endAt(countFrom(s.values, s.values[0]/(ownScale*ownScale)))
 	}

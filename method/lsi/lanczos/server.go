@@ -13,17 +13,37 @@ import (
 // This file has the servers' half of the method: the state of a range, what it sends to workers, and what it accepts
 // from them. ps.Range calls Attachment for each pull, Accepts for each push, and Apply with the sum of a round's
 // contributions. Apply takes the steps of steps.go, and prepares the next attachment with the sums of sums.go.
+//
+// The method finds the leading eigenvectors of AᵀA, for the data matrix A. An epoch has three rounds, called phases. In
+// phase 0 the workers compute W = AᵀA·P, where the panel P is the last Block columns of an orthonormal basis V. In
+// phases 1 and 2, worker 0 adds up the ranges' partial sums, and pushes small matrices with which they make W the next
+// block of V: first W ← (W - N·H)·S for the last columns N of V, and then W ← (W - V·H')·S'. An attachment is the data
+// that a range adds to its response to a pull, and a word is a float32.
+//
+// The embedded position says how far the method has come:
+//
+//   - stageMean comes first with Center, and finds the means of the data's columns.
+//   - In stageIterate, V has m columns, of which the last near are N. An empty column is all zeros, because its product
+//     depended on the others. When V is full, a restart keeps only its best combinations.
+//   - In stageMeasure, the panels are columns of X, the approximate eigenvectors (Ritz vectors), one for each topic.
+//     near of them have been multiplied so far. Then stageDone follows, or X is refined and measured again, or another
+//     cycle of iteration begins. That keeps the converged vectors as the first locked columns of V, and sets precise,
+//     under which workers push float64s.
+//
+// All these matrices have a row for each column of the data, and the model has stride() parameters (keys) for each. Two
+// more rows follow the last column, for the singular values and the residuals.
 
-// rangeState is the state of one range, in the notation of Lanczos. It implements ps.State directly instead of using
-// ps.DenseState, because worker 0 gets messages of its own, and panels are too large to copy. Row i of its matrices
-// belongs to the keys from i·stride up to (i+1)·stride. Its attachment to a pull has:
+// rangeState is the state of one range. It implements ps.State directly instead of using ps.DenseState, because worker
+// 0 gets messages of its own, and panels are too large to copy. Row i of its matrices belongs to the keys from i·stride
+// up to (i+1)·stride. Its attachment to a pull has:
 //
 //	always:        position.fields
 //	in phase 0:    the range's rows of the mean, if any, and of the panel
 //	for worker 0:  the length of the partial sums and the sums, if any, and from the first range forWorker0
 //
-// In phase 0 all workers push AᵀA·P, followed by hostWorkers.totals. The other phases are only for worker 0, which
-// pushes the result of Lanczos.decideRound.
+// In phase 0 all workers push AᵀA·P, followed by a few float64s (hostWorkers.totals): their smallness, and in an update
+// of an earlier model the sumCount totals of the ranges' sums. The other phases are only for worker 0, which pushes the
+// result of Lanczos.decideRound.
 type rangeState struct {
 	// method has the settings.
 	method *Lanczos
@@ -91,7 +111,8 @@ type workerState struct {
 	t []float64
 	// empty says which columns of the panel are empty. Every range keeps this.
 	empty []bool
-	// smallness is the sum of the workers' results of hostWorkers.smallness, for shape.rank.
+	// smallness is large if some row or column of the data has tiny entries. It is the sum of the workers' results of
+	// hostWorkers.smallness, and helps shape.rank to tell singular values of 0 from small ones.
 	smallness float64
 	// control is what worker 0 remembers of its decisions.
 	control
@@ -126,6 +147,7 @@ type panelAttachment struct {
 func (l *Lanczos) NewState(spec ps.Spec) ps.State {
 	k := l.stride()
 	t := &rangeState{method: l, rows: spec.Span.Len() / k, firstRow: int(spec.Span.Lo) / k, isFirst: spec.Span.Lo == 0}
+	// Penalized is the number of keys that belong to the data's columns, in all ranges together.
 	t.valuesRow = int(spec.Penalized)/k - t.firstRow
 	t.columns = min(max(0, t.valuesRow), t.rows)
 	t.basis = make([]float32, t.rows*l.Basis)
@@ -279,7 +301,9 @@ func (t *rangeState) Attachment(w param.Worker, previous bool) [][]float32 {
 }
 
 // Accepts implements ps.State. It reports whether a contribution has the length that the round needs, and whether
-// worker 0's decision is valid. A float64 takes two words.
+// worker 0's decision is valid. A float64 takes two words. In stageMean a worker pushes a sum for each row of the
+// range, and the total weight of the data, in place of a product. sumCount is the number of sums over all ranges in a
+// phase, and without any, worker 0 has nothing to decide.
 func (t *rangeState) Accepts(p *ps.Push) bool {
 	switch {
 	case len(p.Offsets) > 0:
@@ -297,7 +321,8 @@ func (t *rangeState) Accepts(p *ps.Push) bool {
 	return t.decodeDecision(p.Change)
 }
 
-// Floats returns the products of phase 0 in the first cycle. Other contributions are all float64s.
+// Floats returns the part of a contribution that is summed as float32s: the products of phase 0 in the first cycle. All
+// else is float64s.
 func (t *rangeState) Floats(p *ps.Push) []float32 {
 	if t.phase() == 0 && t.stage != stageDone && !t.precise {
 		return p.Change[:t.rows*t.method.panelWidth(t.position)]
@@ -315,7 +340,9 @@ func (t *rangeState) decodeDecision(words []float32) bool {
 }
 
 // decisionLength returns the number of float64s that must follow worker 0's decision in this round, or -1 if the
-// decision is invalid.
+// decision is invalid. extend only appends a block to V. restart and finish also need the m×n coefficients of the n
+// Ritz vectors that they keep, and a row of their eigenvalues. refine and relock need two k×k matrices that improve X,
+// and its k eigenvalues.
 func (t *rangeState) decisionLength() int {
 	b := t.method.Block
 	k := t.method.Topics
@@ -370,7 +397,7 @@ func (t *rangeState) add(p *ps.Push) {
 }
 
 // roundedProduct returns AᵀA·P in float32, from the sum of the contributions to phase 0, which it may overwrite. In an
-// update it adds the product of the earlier model, before it rounds.
+// update it adds the product of P with the rows that the earlier model stands for (update.go), before it rounds.
 func (t *rangeState) roundedProduct(words []float32) []float32 {
 	n := t.method.panelWidth(t.position)
 	rounded := words[:t.rows*n]

@@ -13,9 +13,23 @@ import (
 // This file saves and restores a rangeState. ps.Range calls Save and Load for checkpoints, and also Undo and LoadUndo
 // when a range moves to another server with its previous version. The large matrices go into the State of a snapshot,
 // which has Lanczos.Slots floats for each parameter, and all else into its Memory.
+//
+// A range has t.rows rows of each large matrix, with stride() parameters for each row. Which matrices exist depends on
+// the stage of the method:
+//
+//   - In stageMean and stageIterate it has the Lanczos basis V (basis), and the product W (work) of Block columns. V
+//     has room for Basis columns, and for extra more if convergence is slow. m of them are in use, and near and locked
+//     count some of those.
+//   - In stageMeasure it has the resulting vectors X (vectors) and their product W, with Topics columns each. near then
+//     counts the finished columns of W. In stageDone only X is left.
+//   - In all stages it has the data's mean with model.center, and the earlier model with model.init.
+//
+// solverState is what worker 0 remembers between rounds, of which only the first range has the matrices. An attachment
+// is the data that the range adds to its responses to the pulls of one version.
 
-// memory lists the state that has no place in the slots. docs/formats/range.md describes snapshots and handovers.
-// It ends with extra, on which the sizes of the other fields depend.
+// memory lists the state that has no place in the State, which includes the extra columns of V, and the mean in full
+// precision. docs/formats/range.md describes snapshots and handovers. It ends with extra, on which the sizes of the
+// other fields depend.
 func (t *rangeState) memory() record.Fields {
 	s := &t.solverState
 	extraBasis := make([]float32, t.rows*t.extra)
@@ -111,8 +125,9 @@ func (t *rangeState) Load(s *ps.Snapshot) error {
 	return nil
 }
 
-// Undo returns the previous version's attachment, preceded by the length of its head and panel, which all workers get.
-// The rest of the attachment is for worker 0 only.
+// Undo returns what another server needs to respond to pulls of the previous version, and changes nothing. That is this
+// version's attachment, preceded by the length of its head and panel, which all workers get. The rest of the attachment
+// is for worker 0 only.
 func (t *rangeState) Undo() []float32 {
 	a := t.attachments[1]
 	common := len(a.head) + len(a.panel)

@@ -6,6 +6,10 @@ import (
 	"parley/internal/storage/record"
 )
 
+// This file has the settings of the method, the state that ranges and workers share, and decideRound, which worker 0
+// calls in the rounds that read no data. Ranges cannot talk to each other. So each adds its partial sums to its
+// response to worker 0's pull (an attachment), and worker 0 pushes the same decision back to all.
+
 // Lanczos finds the largest singular values and right singular vectors of the matrix
 // A of all rows, by thick-restart block Lanczos on AᵀA with full reorthogonalisation
 // (Golub, Luk, Overton, "A block Lanczos method for computing the singular values and
@@ -30,7 +34,9 @@ import (
 // others leaves an empty column in V, and in the next epoch a random direction takes the place of its product.
 //
 // The iteration ends by estimated residuals (iterate.go). The next epochs measure the result: they multiply the Ritz
-// vectors X, a few at a time. Only these products decide whether the job has converged (convergence.go).
+// vectors X, a few at a time. X has the best approximations to the wanted vectors within V, one for each topic. It
+// comes from the eigenvectors of the small matrix T = VᵀAᵀAV. Only these products decide whether the job has converged
+// (convergence.go).
 //
 // Iterating and measuring make one cycle, which is enough for most text. It is not if the values span a wider range
 // than float32 resolves, or if one occurs more often than a block has columns. Then the converged vectors are locked:
@@ -43,7 +49,8 @@ type Lanczos struct {
 	Block int
 	// Basis is the most columns that V may have, unless convergence is slow. New sets it, to a multiple of Block.
 	Basis int
-	// Tolerance is the largest accepted residual ‖Aᵀu - σv‖/σ₁ of a singular triplet. See also ownScale.
+	// Tolerance is the largest accepted residual ‖Aᵀu - σv‖/σ₁ of a singular triplet. Small singular values get a
+	// tighter bound (ownScale).
 	Tolerance float64
 	// Passes is the most passes over the rows, including those that measure the result.
 	Passes int
@@ -84,7 +91,7 @@ type position struct {
 	near int
 	// locked is the number of leading columns of V that are locked.
 	locked int
-	// extra is the number of columns that V may have beyond Basis. See extraColumns.
+	// extra is the number of columns that V may have beyond Basis. It is 0 unless convergence is slow (extraColumns).
 	extra int
 	// precise is set after the first cycle. Workers then push float64, since beside large locked values their products
 	// are much larger than the sum. N is then all of V.
@@ -149,7 +156,7 @@ type control struct {
 	reported float64
 	// stalls counts the checks of this cycle that found no progress, at the level of rounding errors.
 	stalls int
-	// complete is the number of leading topics among which the last cycle cannot have missed a value.
+	// complete is the number of leading topics among which the last cycle cannot have missed a singular value.
 	complete int
 	// refined says that X has been refined in this cycle.
 	refined bool
@@ -215,7 +222,8 @@ func (l *Lanczos) stride() int {
 }
 
 // Slots returns the number of floats per parameter, rounded up, that the earlier model, the mean, V (later X) and W
-// take together.
+// take together. These are the matrices that a checkpoint of a range stores, and each has a row for every stride()
+// parameters.
 func (l *Lanczos) Slots() int {
 	floats := l.stride() - l.Topics + l.Basis + l.Block
 	if l.Update {
@@ -243,10 +251,13 @@ func (l *Lanczos) panelWidth(p position) int {
 func (l *Lanczos) sumCount(p position, phase int) int {
 	b := l.Block
 	switch {
+	// An update adds E·D·Eᵀ to AᵀA, where E has stride() columns from the earlier model, and D is diagonal.
 	case phase == 0 && l.Update:
 		return l.stride() * (1 + l.panelWidth(p)) // the diagonal of D, and EᵀP
 	case p.stage == stageIterate:
 		return []int{0, (p.near + b) * b, (p.m + b) * b}[phase] // H and G, or H' and G'
+	// Once all of X is multiplied, phase 1 sums four numbers for each topic. Phase 2 sums XᵀX, XᵀW and WᵀW, if X is to
+	// be examined.
 	case p.stage == stageMeasure && p.near >= l.Topics:
 		return []int{0, 4 * l.Topics, 3 * p.m * p.m}[phase] // see rangeState.addMeasured
 	}
@@ -271,6 +282,8 @@ func (l *Lanczos) decideRound(p position, round param.Round, attachments [][]flo
 	if err != nil {
 		return nil, 0, err
 	}
+	// The first range stores worker 0's memory of earlier rounds, and sends it after its sums. T follows only if
+	// convergence is to be checked.
 	state := &workerState{r: make([]float64, b*b), h: make([]float64, p.m*b), empty: make([]bool, b)}
 	rest, err = state.sent(p, phase).Cut(rest)
 	if err != nil {

@@ -11,7 +11,23 @@ import (
 // This file has the steps by which a range carries out worker 0's decisions on its rows of the basis V, the product W
 // and the Ritz vectors X. rangeState.Apply calls project and applyDecision in phases 1 and 2 of the iteration, and
 // measure in stageMeasure. Each step multiplies the rows by small matrices that worker 0 has pushed
-// (rangeState.pushed), so no range needs the rows of another. The notation is that of Lanczos.
+// (rangeState.pushed), so no range needs the rows of another.
+//
+// The method finds the leading eigenvectors of AᵀA, for the data matrix A. V is orthonormal, and has t.m columns in
+// blocks of b = Block. In phase 0 of an epoch, which has three rounds, workers compute W = AᵀA·P for the last block P,
+// the panel. Phases 1 and 2 each subtract from W its part within V, with the coefficients H or H', and orthonormalize
+// the rest by a b×b matrix S or S'. Phase 1 subtracts only along N, the last t.near columns of V, and its S is the
+// inverse of a Cholesky factor R.
+//
+//   - T = VᵀAᵀAV is stored by the first range alone. Its eigenvectors combine the columns of V into Ritz vectors, which
+//     approximate those of AᵀA. A ritzPairs.combination is the m×n matrix of such coefficients, followed by a row with
+//     the n eigenvalues.
+//   - A column of V is empty, or all zeros, if its product depended on the others. illConditioned says that phase 1 has
+//     left W far from orthonormal.
+//   - X has a Ritz vector for each topic. In stageMeasure, W is AᵀA·X, and t.near counts its finished columns. t.m is
+//     then Topics if worker 0 examines the products of all pairs of columns, and otherwise 0.
+//   - A cycle is an iteration and its measurement. A later cycle is precise, and its V begins with the vectors that
+//     have converged, which are locked: they no longer change.
 
 // leafScratch is the working memory with which one goroutine processes a leaf: a group of leafRows consecutive rows of
 // the range's matrices, which is the unit of both parallel work and summation.
@@ -190,7 +206,8 @@ func (t *rangeState) setEigenvalues(values []float64) {
 }
 
 // measure handles phases 1 and 2 of stageMeasure. In phase 1 it stores the singular values and residuals of X, and
-// normalizes its signs. In phase 2 it ends the method, or improves X.
+// normalizes its signs. In phase 2 it ends the method, or improves X. The improved X is measured again, or with the
+// action relock begins another cycle.
 func (t *rangeState) measure() {
 	switch k := t.method.Topics; {
 	case t.phase() == 1:

@@ -11,7 +11,19 @@ import (
 // This file computes the sums over all rows of the basis from which worker 0 decides, such as VᵀW and WᵀW. Each range
 // adds up its own rows in partialSums, and attaches the result to worker 0's pull. Worker 0 adds the ranges' results in
 // mergeSums. Both follow one binary tree over leaves of leafRows rows (linalg.TreeSum), so the total has the same bits
-// with any number of ranges and cores. The notation is that of Lanczos.
+// with any number of ranges and cores.
+//
+// V (t.block) is the Lanczos basis, with t.m columns in blocks of Block. W (t.work) is the product of AᵀA with its last
+// block, for the data matrix A. Both have a row for each column of the data, and a range has t.rows of them from
+// t.firstRow on. A term is one of the sums, and sumCount tells their number. Which they are depends on the round of the
+// epoch, its phase:
+//
+//   - Phase 0 is the pass over the data. It has sums only in an update of an earlier model (update.go). They involve
+//     the panel, which is the vectors that the pass multiplies.
+//   - Phases 1 and 2 each orthogonalize W: first against the last blocks of V, and then against all. illConditioned
+//     says that phase 1 has left W far from orthonormal.
+//   - In stageMeasure, after the iteration, they check the resulting vectors X (t.vectors) instead. W is then AᵀA·X,
+//     and both have Topics columns.
 
 // These divide the work of partialSums. They trade parallelism against memory, and do not change the result.
 const (
@@ -117,8 +129,9 @@ func (t *rangeState) addMeasured(s *leafScratch, lo, hi int) {
 	}
 }
 
-// mergeSums adds the partial sums at the start of the ranges' attachments. It also returns what follows them in the
-// attachment of the first range. The error is Invalid.
+// mergeSums adds the partial sums at the start of the ranges' attachments, which are the data in their responses to
+// worker 0's pull. A float64 takes two of their words. It also returns what follows them in the attachment of the first
+// range. The error is Invalid.
 func mergeSums(terms int, attachments [][]float32) (totals []float64, rest []float32, err error) {
 	sum := linalg.NewTreeSum(terms)
 	var parts []float64

@@ -3,15 +3,21 @@ package lanczos
 import "parley/internal/linalg"
 
 // This file lets a job update an earlier model (model.init) with new rows A, without the earlier rows. It has the
-// ranges' part of that, in the notation of Lanczos.
+// ranges' part of that. The method decomposes AᵀA by multiplying it, in each pass, with a matrix P of a few vectors,
+// the panel.
 //
-// The update appends the earlier model's Σ·Vᵀ to A, so it decomposes AᵀA + E·D·Eᵀ with E = V and D = Σ². With
-// centering, E has one more column, the earlier mean minus the new one, whose element of D is the number of earlier
-// rows (Ross, Lim, Lin, Yang, "Incremental learning for robust visual tracking", 2008).
+// The update appends the rows Σ·Eᵀ to A, where E has the earlier model's right singular vectors and Σ its singular
+// values. So it decomposes AᵀA + E·D·Eᵀ with D = Σ². With centering, E has one more column, the earlier mean minus the
+// new one, whose element of D is the number of earlier rows (Ross, Lim, Lin, Yang, "Incremental learning for robust
+// visual tracking", 2008).
 //
 // E stays on the ranges. They attach their partial sums of EᵀP to the panel P, and worker 0 pushes the totals back
 // after its product. Only one range has the diagonal of D, so that is passed to the others in the same way.
 // rangeState.roundedProduct then adds E·D·EᵀP to the workers' product.
+//
+// P and E have a row for each column of the data. t.earlier has the range's rows of E, each of stride() elements. After
+// the last column's row, the earlier parameters have a row with the singular values and, with centering, the number of
+// earlier rows. Its index in the range is t.valuesRow. A row of residuals comes last.
 
 // SetWeights stores the parameters of the earlier model.
 func (t *rangeState) SetWeights(w []float32) {
@@ -20,6 +26,7 @@ func (t *rangeState) SetWeights(w []float32) {
 }
 
 // addEarlierTerms adds the share of rows lo to hi-1 in the diagonal of D, and then in EᵀP, to s.terms.
+// rangeState.partialSums calls it for each group of rows.
 func (t *rangeState) addEarlierTerms(s *leafScratch, panel []float32, lo, hi int) {
 	stride := t.method.stride()
 	n := t.method.panelWidth(t.position)

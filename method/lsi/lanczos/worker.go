@@ -12,9 +12,22 @@ import (
 	"parley/trainer"
 )
 
+// This file has the trainers' half of the method, which finds the leading eigenvectors of AᵀA for the data matrix A.
+// trainer.Host calls it in each round. An epoch has three rounds, called phases, of which only phase 0 reads the data.
+//
+//   - The panel P is the vectors that an epoch multiplies by AᵀA, as the columns of a matrix. It has a row for each
+//     column of the data, and two rows of zeros. Each range holds Span.Len()/Plan.Width of these rows, and sends them
+//     in its attachment, which is data that it adds to its response to a pull.
+//   - The position has the stage. stageMean sums the data's columns for Center, and has no panel. stageIterate has
+//     panels of Block columns. stageMeasure multiplies the resulting vectors, in panels that may be wider, and near
+//     counts those that are done. If some have not converged, a later cycle repeats both stages with precise set.
+//   - A word is a float32. An element of a product takes productWords of them: one, or with precise the preciseWords of
+//     a float64. Contribution.Scalars counts the float64s at the end of each range's part.
+//   - With Update, the job continues an earlier model. The ranges then attach partial sums in phase 0 too.
+
 // hostWorkers is the trainer's half of the method, shared by all workers on one trainer. It implements
 // trainer.FullBatch. In phase 0 of an epoch, each worker multiplies the panel by AᵀA of its rows. In phases 1 and 2,
-// worker 0 alone turns the ranges' sums into a decision. The notation is that of Lanczos.
+// worker 0 alone turns the ranges' sums into a decision.
 //
 // The host calls Read once in each round, which sets the position, the panel, the mean and the attachments. The
 // concurrent calls of Contribute only read these.
@@ -97,6 +110,7 @@ func (p *hostWorkers) cacheLimit(a trainer.Assignment) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
+	// Status lists the workers on this trainer. If the job has more, it runs on several trainers.
 	room := cachedRowBytes * int64(runtime.GOMAXPROCS(0))
 	if memory := p.host.Config().Memory; memory != nil && memory.Limit() > 0 {
 		if len(p.host.Status()) < p.Plan.Job.Run.Workers { // only cached rows let a trainer send while it computes
@@ -108,6 +122,7 @@ func (p *hostWorkers) cacheLimit(a trainer.Assignment) (int64, error) {
 	switch share := room / int64(max(1, len(p.host.Status()))); {
 	case first.Bytes()*int64(len(shards)) <= share:
 		return share, nil
+	// With so many columns, a few cached rows would not repay the sweep over their transpose.
 	case p.rows() > maxCachedColumns:
 		return 0, nil
 	}
@@ -198,7 +213,9 @@ func (p *hostWorkers) Contribute(a trainer.Assignment) (_ *trainer.Contribution,
 }
 
 // multiply returns AᵀA·P of the worker's rows, with the totals at the end of each part. If all its rows are cached, it
-// computes only A·P now, and defers the product with Aᵀ, of which each range gets other rows.
+// computes only A·P now, and defers the product with Aᵀ, of which each range gets other rows. A halfProduct is a stripe
+// in that state, and its sum is nil unless some rows are not cached. The host calls Deferred to get the part for a
+// range.
 func (p *hostWorkers) multiply(a trainer.Assignment, totals []float32) (c *trainer.Contribution, err error) {
 	found, assigned := p.grams.Load(a)
 	if !assigned {
@@ -254,8 +271,9 @@ func (p *hostWorkers) multiply(a trainer.Assignment, totals []float32) (c *train
 }
 
 // totals returns the words of two things that end each part of a contribution to phase 0. The first is the worker's
-// smallness, when a later cycle begins to measure. The second are the totals of addEarlierTerms, from worker 0.
-// Otherwise both are zeros.
+// smallness, when a later cycle begins to measure. It is large if some row or column has tiny entries, and helps to
+// tell singular values of 0 from small ones (rank.go). The second, in an update, is the totals of the ranges' sums
+// about the earlier model (update.go), which worker 0 relays. Otherwise both are zeros.
 func (p *hostWorkers) totals(a trainer.Assignment) (words []float32, err error) {
 	smallness := 0.0
 	totals := make([]float64, p.solver.sumCount(p.position, 0))
