@@ -64,7 +64,8 @@ type checkpointer struct {
 	// rate measures the rounds per second, from which lead follows.
 	rate roundRate
 
-	// unreplicated says that the user has been told that a file lacks its second copy.
+	// unreplicated says that the user has been told that a checkpoint file lacks its second copy. That concerns only
+	// checkpoints that the nodes hold, which a copy on another machine protects.
 	unreplicated bool
 
 	// requestedAt is when departing nodes last asked for an immediate checkpoint, or a node left that may have held a
@@ -89,7 +90,7 @@ type pendingCheckpoint struct {
 	awaited []param.NodeID
 	// parts describes each range's part for the manifest, as its server has encoded that.
 	parts [][]byte
-	// stream is CommitCheckpointOrder.Stream. It is nil except in stream jobs.
+	// stream is the encoded state of a stream job, which the manifest stores with the ranges. It is nil in other jobs.
 	stream []byte
 	// began is when the snapshots were ordered.
 	began time.Time
@@ -130,7 +131,8 @@ func (b *checkpointer) endPending() {
 	b.mayStop = b.stopReason != ""
 }
 
-// onNodes reports whether the nodes hold the checkpoints on their own disks, for lack of shared storage.
+// onNodes reports whether the nodes hold the checkpoints on their own disks, for lack of shared storage. Only such a
+// job has Uploads.Checkpoints set.
 func (b *checkpointer) onNodes() bool { return b.job.Uploads.Checkpoints != "" }
 
 // urgent reports whether nodes wait for a checkpoint before they leave. That is so if none has ended since they asked,

@@ -86,9 +86,12 @@ func (j *earlyStopping) epochs() int { return int(j.target() / j.data.plan.PerEp
 func (t *trainingWorkflow) scoreEpoch(sums map[plan.Set]*metric.Summary) {
 	j := &t.stopping
 	stop := t.job.Run.Stop
+	// The validation rows are the test data, or else the holdout.
 	set := plan.StopSet(t.job)
 	weighted := sums[plan.SetWeighted]
 	delete(sums, plan.SetWeighted)
+	// Metrics such as accuracy then count predicted classes as the saved model would: with its decision threshold
+	// (model.threshold), and corrected for any downsampling of negative rows.
 	choice.ApplyThreshold(t.job, sums)
 	metrics := sums[set].Metrics()
 	x, ok := metrics[stop.Metric]
@@ -106,7 +109,7 @@ func (t *trainingWorkflow) scoreEpoch(sums map[plan.Set]*metric.Summary) {
 	j.addScore(stop, Score(x))
 	n := len(j.scores)
 	t.ranges.emitValidation(n, set, metrics)
-	t.units.reset()
+	t.units.reset() // the units are the pieces of the evaluation that has just ended
 	// The job returns to its best epoch when patience or epochs are used up. A time limit may have it return earlier,
 	// or not at all if the time does not suffice to train up to that epoch again.
 	returns := t.budget.limitStopping(j.exhausted())
@@ -123,6 +126,7 @@ func (t *trainingWorkflow) keepBest(why string) {
 	j := &t.stopping
 	j.decided = true
 	t.emit(Event{Kind: "stop", Epoch: j.best, Message: why})
+	// The ranges still have the best epoch's parameters, so the final evaluation can begin.
 	if j.best == len(j.scores) && t.phase == Evaluating {
 		t.startEvaluation()
 		return

@@ -61,7 +61,8 @@ func (b *checkpointer) finishFailure(p progress) {
 	// pause is the time between two tries.
 	const pause = time.Second
 	f := b.failure
-	// The ranges rest where the workers have ended: at a pause for validation if there is one, and else at the target.
+	// The ranges rest where the workers have ended. That is p.pause if training was halted at that round to validate
+	// the model, and otherwise p.target, the round up to which the workers were to train.
 	last := max(cmp.Or(p.pause, p.target), param.Round(b.ranges.newest()))
 	b.dropUnreachable(last)
 	switch {
@@ -89,11 +90,13 @@ func (t *trainingWorkflow) awaitsLastCheckpoint() bool {
 		mostShare = 0.02
 	)
 	b := t.checkpoints
+	// last is the round at which training has ended.
 	last := t.stopping.target()
 	trained := t.secondsIn(Training)
 	// Only an earlier checkpoint that succeeded tells how long this one will take.
 	cheap := b.newest() != nil && b.lastError == "" && trained >= max(leastSeconds, b.lastDuration.Seconds()/mostShare)
-	// validates says that the evaluation is only that of an epoch, after which training goes on.
+	// validates says that the evaluation is only that of an epoch, after which training goes on. A job with
+	// run.time_limit spends none of its time on this checkpoint.
 	if !cheap || !b.atRest() || t.validates() || t.hasTimeLimit() || b.covers(last) {
 		return false
 	}

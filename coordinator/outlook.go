@@ -148,7 +148,8 @@ func (t *trainingWorkflow) trainingProgress() (done, whole float64, limit bool) 
 		return 0, 0, false
 	}
 	// The method's own estimate is used, unless the job is closer to the end of run.epochs than that. Tallies has an
-	// entry for each epoch that has ended.
+	// entry for each epoch that has ended, and lastStep is what the method has reported with the latest one. All ranges
+	// report the same, so the first speaks for the job.
 	if s := t.ranges.status[0].lastStep(); s != nil && s.Done > 0 &&
 		s.Done*float64(t.job.Run.Epochs) >= float64(len(t.ranges.status[0].Tallies)) {
 		return s.Done, 1, false
@@ -205,6 +206,7 @@ func (t *trainingWorkflow) stage() string {
 	switch {
 	case t.tunes():
 		return "tuning hyperparameters"
+	// Scanning is the phase that users see as profiling. The units are the pieces of its work, or of that of Fitting.
 	case (t.phase == Scanning || t.phase == Fitting) && len(t.units.list) > 1 && !t.units.allDone():
 		return fmt.Sprintf("%d of %d parts done", t.units.finished(), len(t.units.list))
 	case t.over() || t.data.plan == nil:
@@ -217,6 +219,7 @@ func (t *trainingWorkflow) stage() string {
 		return fmt.Sprintf("early stopping: best %s after epoch %d, patience %d",
 			t.job.Run.Stop.Metric, t.stopping.best, t.job.Run.Stop.Patience)
 	}
+	// Fold is above 0 while the method cross-validates the L2 strength. It is the part of the rows that is held out.
 	if s := t.ranges.status[0].lastStep(); s != nil && s.Fold > 0 {
 		return fmt.Sprintf("choosing the regularization: validation fold %d", s.Fold)
 	}

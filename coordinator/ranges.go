@@ -38,7 +38,8 @@ type rangeSet struct {
 	moving *rangeMove
 	// pausedUntil is the end of the backoff after a failed move or replication.
 	pausedUntil time.Time
-	// balanceAfter is the time until which a range moves only if its server is to have none.
+	// balanceAfter is set after a failed move, the later the longer that took. Until then no range moves just to even
+	// out the servers, but only if the job may no longer use its server.
 	balanceAfter time.Time
 	// loggedEpochs is the number of epochs that have been logged.
 	loggedEpochs int
@@ -155,11 +156,12 @@ const unreported = -1
 // nil. The totals of earlier epochs are kept. told selects the servers that receive the order: it must match those that
 // get ranges, and those that may hold stale ones.
 func (r *rangeSet) create(on []param.NodeID, from *Checkpoint, told func(*member) bool) {
-	// A stream's checkpoint of round 0 comes from StreamCheckpoint.WarmStart. The weights are then those of a published
-	// model, so the ranges are initialized instead of restored.
+	// A stream that continues from a published model (StreamCheckpoint.WarmStart) has a checkpoint of round 0 without
+	// saved ranges. Its ranges are initialized with that model's weights instead of being restored.
 	if from != nil && from.Version == 0 && r.job.IsStream() {
 		from = nil
 	}
+	// placeOn leaves each range on its former server as far as balance allows.
 	r.servers = r.placeOn(on)
 	r.createSent = true
 	r.created = map[param.NodeID]bool{}
@@ -202,6 +204,7 @@ func (r *rangeSet) updateStatus(node param.NodeID, s RangeStatus) {
 	if int(s.Range) >= len(r.servers) || r.servers[s.Range] != node || s.Era != r.era {
 		return
 	}
+	// FirstTally is the number of epochs that the report leaves out before its first tally.
 	if old := r.status[s.Range].Tallies; s.FirstTally <= len(old) {
 		s.Tallies = append(old[:s.FirstTally:s.FirstTally], s.Tallies...)
 	}
@@ -239,6 +242,7 @@ func (r *rangeSet) emitEpochs(rounds param.Round) {
 			Message: message,
 			Metrics: metrics,
 		})
+		// A method that validates within its own rounds reports those metrics in the epoch's Step.
 		r.emitValidations(r.loggedEpochs, first.Tallies[r.loggedEpochs-1].Step)
 	}
 }

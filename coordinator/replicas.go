@@ -79,8 +79,9 @@ func (p *Placement) maintainReplicas() {
 	}
 	for _, id := range r.ids() {
 		moves := r.moving != nil && r.moving.id == id
-		// Waited is how long a response has been held back. A replica repeats the computation of its range, so that is
-		// no fault while some node still reports a computation, which idleFor rules out.
+		// Waited is how long the range's server has held back a response for its replica. A replica repeats the
+		// computation of its range, which may be long. So it is late only if no node has reported a computation for as
+		// long (idleFor).
 		late := r.status[id].Waited > patience && p.idleFor(patience)
 		if c := r.replicas[id]; c.node != "" && late && !r.promoting(id) && !moves {
 			r.abandonReplica(id, fmt.Sprintf("the replica on node %s is not keeping up", c.node))
@@ -112,7 +113,8 @@ const noReplicasWarning = "run.replicas is 2, but there is only one parameter se
 	"the job rolls back to its last checkpoint"
 
 // replicateTo starts replicating a range to a node. whole says that the range has just moved to its server, and has
-// served no worker there yet.
+// served no worker there yet. The replica then gets the previous version too, so that it can take over at once, and not
+// only after the next update.
 func (r *rangeSet) replicateTo(id param.RangeID, to param.NodeID, whole bool) replica {
 	r.view++
 	x := r.members.find(to)
@@ -258,6 +260,7 @@ func (p PromoteReplicaResponse) apply(m *Machine, from *member) {
 	}
 	m.ranges.route()
 	if m.phase == Saving {
+		// The node that writes the model got the servers' addresses with its order, so it needs the new ones.
 		m.repeatSaveOrder()
 	}
 }

@@ -128,6 +128,7 @@ func (p *jobParts) modelResult() Result {
 		Total:           between(Waiting, Done),
 	}
 	if sum := r.Summaries[plan.SetTrain]; sum != nil {
+		// Penalty is the value of the L2 and L1 terms at the saved weights.
 		r.Objective = sum.MeanLoss() + saved.Penalty
 	}
 	r.Warnings = append([]param.Warning{}, slices.Concat(p.job.KeyWarnings(), r.Train.Warnings, p.nodeWarnings)...)
@@ -166,9 +167,11 @@ func (t *trainingWorkflow) result() Result {
 	r.Warnings = append(r.Warnings, selfcheck.OfResult(checked)...)
 	r.Warnings = append(r.Warnings, t.data.unseenClasses(t.model.sums[plan.SetHoldout])...)
 	r.Warnings = append(r.Warnings, t.model.threshold.Warnings...)
+	// Folds says how data.split has divided the rows, and is nil without that key.
 	if folds := r.Train.Folds; folds != nil {
 		r.Split = &folds.SplitSummary
 	}
+	// firstFit has what the first fit of data.refit has found, and is nil unless this is the second.
 	if first := t.firstFit; first != nil {
 		// The second fit's decision about data.split would say that no rows are held out.
 		r.Chosen = slices.DeleteFunc(r.Chosen, func(d choice.Decision) bool { return d.Key == "data.split" })
@@ -176,11 +179,13 @@ func (t *trainingWorkflow) result() Result {
 		r.Chosen = append(r.Chosen, first.Decisions...)
 		r.Warnings = append(r.Warnings, first.Warnings...)
 	}
+	// Relevant drops the warning not_converged of trees whose loss is already next to 0.
 	r.Warnings = selfcheck.Relevant(checked, r.Warnings)
 	r.Publication = t.publication()
 	if r.Publication != nil && r.Publication.Comparison != nil {
 		r.Warnings = append(r.Warnings, r.Publication.Comparison.Warnings...)
 	}
+	// If the job was cut, this adds the Overrides that repeat it, and a warning.
 	t.reportCut(&r)
 	return r
 }
@@ -224,6 +229,7 @@ func (t *trainingWorkflow) selfCheckInput() *selfcheck.Result {
 func (m *Machine) ReleaseData() {
 	last := m.Status(m.now)
 	timeline := m.Timeline(m.now)
+	// The status and the timeline of the phases are computed a last time, and served from these copies from now on.
 	m.finished.slices = timeline.Slices
 	m.finished.lanes = timeline.Lanes
 	m.usage.release()

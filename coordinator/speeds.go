@@ -165,6 +165,8 @@ func (s *speedMeter) measure(trainers []param.NodeID, target param.Round) {
 		return
 	}
 	samePass := areOfSamePass(now)
+	// A window whose readings are all of one pass can be shorter (see mixedPasses), so such a start replaces a mixed
+	// one.
 	if s.start == nil || samePass && !areOfSamePass(s.start) {
 		s.start = now
 		return
@@ -239,7 +241,8 @@ func (s *speedMeter) rebalance(trainers []param.NodeID, seconds map[param.NodeID
 			subject, recovery = node, factor
 		}
 	}
-	// teamCost has the shares allow for the time of sending the workers' sums.
+	// A trainer sends sums of its workers' contributions, and the division decides how many. teamCost is the time for
+	// sending one, in workers that a core computes meanwhile, and sharesOf weighs it against an even division.
 	shares := sharesOf(capacities, len(s.workers.all), s.workers.teamCost)
 	loading := 0.0 // the longest time for which a trainer would load the rows of its new workers
 	// Replay is the fraction of each past epoch's work that a worker repeats when it moves, as for boosted trees.
@@ -250,6 +253,7 @@ func (s *speedMeter) rebalance(trainers []param.NodeID, seconds map[param.NodeID
 	before, after := makespan(capacities, held), makespan(capacities, shares)
 	// excess is the factor by which the gain exceeds the threshold for a move. Like loading, the times are in multiples
 	// of unit.
+	// recovery is 0 unless a trainer has recovered, and then justifies a move that gains less.
 	excess := max(worthwhileTime*before/after, recovery)
 	if unit == 0 || excess <= 1 || after >= before || (before-after)*float64(passesLeft) < loading {
 		s.closeImbalance()

@@ -83,13 +83,17 @@ func (c *streamSource) noteAvailable() {
 // it is with a stopReason.
 func (c *streamSource) cutAhead() {
 	s := c.run
+	// A request is open until it is answered. With two pending segments, the one after the current one is cut already.
 	if c.request.open() || c.last || s.failure != nil || c.checkpoints.stopReason != "" || c.now.Before(c.next) ||
 		len(s.pending()) > 1 || len(s.Log) >= maxLog {
 		return
 	}
 	if trainers := c.placement.trainers(); len(trainers) > 0 {
+		// tip is where the logged segments end: the number of the next one, its position in the source, and the rows so
+		// far.
 		tip := s.logEnd()
 		cut := &streamjob.Cut{Number: tip.Segment, From: tip.Position, End: s.End}
+		// These are upper limits. They grow with the rows so far, so that a young model is measured and updated often.
 		cut.Rows, cut.Bytes = c.data.plan.SegmentLimit(tip.Scanned)
 		c.request = c.run.ask(trainers[0], StreamOrder{Order: streamjob.Order{Cut: cut}})
 	}
@@ -142,8 +146,10 @@ func (c *streamSource) segmentCut(from *member, r StreamResponse) {
 		return
 	}
 	c.lastNewRows = c.now
+	// Follows is the hash of all earlier segments, by which a restored job verifies that the entry continues its
+	// checkpoint. bad has examples of the bad rows in the segment.
 	e := logEntry{Entry: *r.Entry, Follows: s.logEnd().Hash, bad: r.Bad}
-	e.Segment.Lag = segment.Lag{}
+	e.Segment.Lag = segment.Lag{} // describes only this moment, and failed has copied it to c.lag
 	s.Log = append(s.Log, e)
 	for _, node := range c.placement.trainers() {
 		if node != from.Node {

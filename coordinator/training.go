@@ -67,12 +67,16 @@ func (t *trainingWorkflow) reset(p jobParts) *trainingWorkflow {
 func (t *trainingWorkflow) advance() {
 	switch t.phase {
 	case Waiting, Scanning:
+		// await reports whether the job has both a trainer and a server, and otherwise returns it to Waiting.
 		if t.scan.await(couldTrain, isServer) {
 			t.scan.advance(t.placement)
 		}
 	case Fitting:
 		t.fitter.advance()
 	default:
+		// A pause or a cut is a round at which all workers are told to end. If one had passed it already, checkPause
+		// gives the pause up, and postponeCut chooses a later cut. nextHalt is the round of the pause, or else the
+		// target.
 		t.curve.checkPause()
 		t.postponeCut()
 		t.checkpoints.takePeriodic(t.nextHalt())
@@ -81,6 +85,7 @@ func (t *trainingWorkflow) advance() {
 			t.startEvaluation()
 		case t.phase == Training:
 			t.placement.placeWorkers()
+		// A long job first writes a checkpoint of its final model, in case the evaluation fails.
 		case t.phase == Evaluating && !t.awaitsLastCheckpoint():
 			t.placeUnits()
 		}
@@ -95,6 +100,8 @@ func (t *trainingWorkflow) tick() {
 	if t.phase == Training {
 		t.placement.measureSpeeds(t.stopping.target())
 	}
+	// working says that the job trains or validates an epoch. Only then is its speed measured: in pace for the status,
+	// and in budget.rounds for the time limit.
 	if !t.working() {
 		t.pace = pace{}
 	} else if done, _, _ := t.trainingProgress(); done > 0 { // the first round includes the start-up
@@ -135,6 +142,8 @@ func (t *trainingWorkflow) handle(from *member, r Response) {
 		// such a trainer was lost during the save. Evaluating again has its successor rebuild that part.
 		t.startEvaluation()
 	case WorkerEnded:
+		// The only error that gets here is NaN or infinity in the model. Released says that the coordinator has asked
+		// the worker to end, so a worker that ends early without it has nothing left to do.
 		if r.Err != nil {
 			t.diverged(r.Err)
 		} else if !r.Released && r.Round < t.stopping.target() { // the method has converged, for all workers alike
@@ -185,7 +194,8 @@ func (t *trainingWorkflow) reload(s PersistentState, data jobData) takeoverMode 
 	if s.FirstFit != nil {
 		t.job = t.submitted.SecondFit(s.FirstFit.Refitted)
 	}
-	// The training rules have changed, so this release would not make the same plan. Only the checkpoints are of use.
+	// Rules is the version of the training rules: a release's arithmetic and its division of the work. If they have
+	// changed, this release would not make the same plan. Only the checkpoints are of use.
 	if s.Rules != job.RunRules {
 		t.checkpoints.resume = s.Resume || len(s.Checkpoints) > 0
 		return startOver
@@ -193,13 +203,14 @@ func (t *trainingWorkflow) reload(s PersistentState, data jobData) takeoverMode 
 	if data.train == nil || s.Trial || !slices.Contains([]Phase{Training, Recovering, Evaluating, Saving}, s.Phase) {
 		return startOver
 	}
-	t.job = t.job.Renewed()
+	t.job = t.job.Renewed() // the submitted job may name earlier rules than those that it has trained by
 	t.data = jobData{
 		train: data.train,
 		test:  data.test,
 		plan:  t.planner.complete(t.planner.shape(data.train, data.plan)),
 	}
 	t.openSearch(s.Scores) // the last coordinator has logged its decisions
+	// Servers has an entry for each range. Their number may have been chosen for another cluster, and must stay.
 	t.planner.keepRanges(len(s.Servers))
 	t.stopping.restore(s.Scores, param.Version(t.data.plan.Rounds))
 	t.stopping.decided = t.stopping.exhausted() && !t.hasTimeLimit() // a time limit may have had the job go on
@@ -239,12 +250,16 @@ func (t *trainingWorkflow) manifests() (train, test *plan.Manifest) {
 // prepare plans the job over its final manifests, and enters Preparing. like is nil, or a plan over train whose counts
 // of rows can be reused.
 func (t *trainingWorkflow) prepare(train, test *plan.Manifest, like *plan.Plan) {
+	// Both calls fail the job if they return false. The requirements are those of run.publish, and must name something
+	// that will be measured.
 	if t.planner.planFor(train, test, like, profileEvent(t.scan.scanner, train, test)) && t.checkRequirements() {
 		t.emit(t.openSearch(nil)...)
 		// For a job with a search, openSearch has done this already.
-		if t.trials.initialPlan == nil {
+		if t.trials.initialPlan == nil { // initialPlan is the plan that a search starts from
 			t.fitToCluster()
 		}
+		// The trainers' speeds at reading are forgotten unless the method is full-batch, where later measurements
+		// correct them. partition then creates the plan's ranges and workers.
 		t.placement.reviewSpeeds()
 		t.planner.partition(t.workers.minTerm)
 		t.enter(Preparing)
@@ -274,6 +289,7 @@ func (t *trainingWorkflow) probed(from *member, p ProbeStorageResponse) {
 	case b.resume && !t.job.Publishes() || b.probeInherited:
 		t.fail(t.errorAt(from.Node, fmt.Errorf("run.checkpoint.to: %w", p.Err)))
 	default:
+		// This turns checkpoints off if training has not begun, and otherwise leaves the server without ranges.
 		b.exclude(from, p.Err)
 	}
 }
@@ -288,6 +304,7 @@ func (t *trainingWorkflow) chooseCheckpoints(p ProbeStorageResponse) {
 	if t.job.Publishes() { // the checkpoints of finished runs are of no use to it, and there are some on most days
 		p.Found = slices.DeleteFunc(slices.Clone(p.Found), func(f FoundCheckpoint) bool { return f.Optional })
 	}
+	// If a checkpoint has the results of a matching first fit, the job skips to the second fit.
 	if t.resumeSecondFit(p.Found) {
 		return
 	}
@@ -297,7 +314,8 @@ func (t *trainingWorkflow) chooseCheckpoints(p ProbeStorageResponse) {
 	b := t.checkpoints
 	others := 0 // the checkpoints of this run that belong to another plan
 	for _, f := range p.Found {
-		// A plan with Run.Validation is that of a trial, and trials have no checkpoints.
+		// planAfter repeats the search's decisions from the stored scores, which gives the plan that the checkpoint
+		// must have. A plan with Run.Validation is that of a trial, and trials have no checkpoints.
 		if at := t.planAfter(f.Scores); f.PlanHash != at.Hash() || at.Job.Run.Validation != nil {
 			if !f.Optional {
 				others++
@@ -327,6 +345,8 @@ func (t *trainingWorkflow) chooseCheckpoints(p ProbeStorageResponse) {
 	case t.job.Publishes(): // it starts over if the rows or the settings have changed since an interruption
 		b.resumedFrom = 0
 		return
+	// migrate reports whether there are checkpoints of this job from an earlier release. If that used a solver that is
+	// gone, at most their weights are kept, in seed, and b.complete stays empty.
 	case t.migrate(p.Found):
 		if len(b.complete) == 0 {
 			return

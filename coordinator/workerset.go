@@ -94,7 +94,8 @@ type workerSet struct {
 	// minTerm is the lowest term that this coordinator gives out. It is above all terms of earlier coordinators.
 	minTerm param.Term
 	// teamCost is how many workers a core computes in the time that it takes to send one sum of contributions
-	// (choice.TeamCost). The division of the workers among trainers allows for it.
+	// (choice.TeamCost). A trainer sends such sums for its workers, and their number depends on which workers it has,
+	// so the division of the workers among trainers allows for this cost.
 	teamCost float64
 }
 
@@ -179,6 +180,7 @@ func (c *workerSet) lose(node param.NodeID) (lost []param.Worker) {
 		case w.target == node && w.state == releasing: // it can stay
 			w.state = assigned
 			w.target = ""
+		// It is being fenced for the lost node, and now has nowhere to go.
 		case w.target == node:
 			w.target = ""
 		}
@@ -210,6 +212,7 @@ func (c *workerSet) updateStatus(node param.NodeID, s WorkerStatus) {
 	if w == nil || w.node != node || w.term != s.Term || w.state == finished {
 		return
 	}
+	// Spent is the time that the worker has used, which grows even while it is stuck, so the comparison leaves it out.
 	spent := s.Spent
 	s.Spent = w.status.Spent
 	if w.status != s { // time alone is no progress

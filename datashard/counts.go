@@ -32,8 +32,9 @@ const (
 // indexNames are the usual names of a column that merely numbers the rows. It is ignored when rows are compared.
 var indexNames = []string{"", "id", "index", "unnamed: 0"}
 
-// DetectCounts decides whether the weights are counts, and sets Counted and WhyCounted in the manifest. w is
-// data.weight. If that says that they are, a sampled weight that is no count is an Invalid error.
+// DetectCounts decides whether the weights are counts, and sets Counted in the manifest. WhyCounted explains to the
+// user a decision that the job has left open, whichever way it went. w is data.weight. If that says that they are
+// counts (AreCounts), a sampled weight that is no count is an Invalid error.
 func (s *ScanResult) DetectCounts(ctx context.Context, w *job.Weight) error {
 	m := s.Manifest
 	// Counts is data.weight.counts, which is nil if the job leaves it open. Map is data.weight.map, which assigns the
@@ -71,7 +72,7 @@ func (s *ScanResult) sampleGrouping(ctx context.Context, weight string) (*datast
 	g := datastats.NewGrouping()
 	r := s.schema.newRowParser(m)
 	add := func(r *rowParser, _ rowRun) error {
-		r.table.Expand()
+		r.table.Expand() // turns dictionary-encoded columns into plain ones
 		for row := range r.table.Rows {
 			var cells datastats.GroupedRow
 			for i, column := range want {
@@ -90,6 +91,7 @@ func (s *ScanResult) sampleGrouping(ctx context.Context, weight string) (*datast
 		}
 		return nil
 	}
+	// The order is random but fixed, so that the sample also represents sorted data.
 	for _, shard := range plan.SampleOrder(m) {
 		if g.Rows >= countsSampleRows || g.Invalid != "" {
 			break

@@ -110,6 +110,7 @@ func List(ctx context.Context, source Source, options Options) (*Listing, error)
 	if err != nil {
 		return nil, err
 	}
+	// selected says which key=value directories are read, such as only the last few with last_partitions.
 	selected := source.Partitions()
 	if source.Format == job.Documents ||
 		source.Format == "" && location.HoldsDocuments(l.access, source.Path, selected) {
@@ -161,6 +162,7 @@ func (l *Listing) findFormatAndKeys(ctx context.Context, folder *laketable.Root)
 	case folder != nil:
 		s.Format = "parquet"
 		l.files, err = l.openLake(ctx, folder)
+	// With FormatByName, Format is only a fallback for files whose names do not tell theirs.
 	case s.Format == "", s.FormatByName && slices.ContainsFunc(l.files, namesFormat):
 		s.Format, err = location.DetectFormat(ctx, s.Path, l.files, l.access)
 	}
@@ -191,6 +193,7 @@ func (l *Listing) selectKeys() {
 	for i := range l.files {
 		p := &l.files[i]
 		p.AllKeys, p.AllValues = p.Keys, p.Values
+		// Keys are those that can become columns. Partition has the keys of the path by which the file was selected.
 		if len(p.Partition.Keys) > len(p.Keys) { // a glob may pass through directories that give no columns
 			p.AllKeys, p.AllValues = p.Partition.Keys, p.Partition.Values
 		}
@@ -218,6 +221,7 @@ func (l *Listing) checkFiles(m *plan.Manifest, splits []plan.Split) error {
 		}
 		f := &l.files[s.File]
 		want := &m.Files[s.File]
+		// Stored is the size of the file as it is stored, before any decompression.
 		if want.Stored != f.Stored || filepath.Base(want.Path) != filepath.Base(f.Path) {
 			return param.Errorf(param.Corrupt, "%s has %d bytes, but %s has %d where it was scanned: "+
 				"give all nodes the same files", f.Path, f.Stored, filepath.Base(want.Path), want.Stored)
@@ -247,6 +251,7 @@ func (l *Listing) openLake(ctx context.Context, folder *laketable.Root) (_ []loc
 	if err != nil {
 		return nil, err
 	}
+	// LastPartitions, if above 0, keeps only that many of the newest partitions.
 	choice, gaps, err := l.lake.ChoosePartitions(s.LastPartitions)
 	if err != nil {
 		return nil, err
@@ -339,6 +344,7 @@ func (l *Listing) prepareSelection(ctx context.Context, files Selection) (err er
 	if len(l.files) == 0 {
 		return noRowsError(l.source.Path)
 	}
+	// SameKeys drops empty files, and checks that the others have the same partition keys.
 	found, err := location.SameKeys(l.files)
 	if err != nil {
 		return err

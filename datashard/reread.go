@@ -31,6 +31,7 @@ func (sc *Scanner) Reread(ctx context.Context, model Source, first, end int) (_ 
 	source.Select = model.Select
 	source.Classes = model.Classes
 	source.Keep = model.Keep
+	// Evaluation says that the rows are read to measure the model, and Unlabeled that they may lack labels.
 	source.Evaluation = model.Evaluation
 	source.Unlabeled = model.Unlabeled
 	// The rows are read once and in this process, so the hints for training do not apply. LocalHash allows a
@@ -69,6 +70,7 @@ func (sc *Scanner) Reread(ctx context.Context, model Source, first, end int) (_ 
 	}
 	var rows *Loader
 	if err = again.openAll(ctx); err == nil {
+		// Describe scans the rows in this process, and returns the loader of their shards.
 		rows, err = again.Describe(ctx)
 	}
 	// Scanner.Close would also close the files, which belong to sc.

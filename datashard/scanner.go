@@ -65,6 +65,7 @@ func NewScanner(ctx context.Context, l *Listing) (*Scanner, error) {
 // SpellLike sets Source.Spellings to the columns of a manifest, such as that of the training data. It has no effect
 // once the scanner knows its columns.
 func (sc *Scanner) SpellLike(m *plan.Manifest) {
+	// Sparse data, such as libsvm, identifies its columns by number.
 	if !m.Sparse {
 		sc.spellings.Store(new(m.Names))
 	}
@@ -115,6 +116,7 @@ func (sc *Scanner) Warnings() []param.Warning {
 // openAll divides and opens all files, and sets the schema from their headers. It takes two rounds: the first finds the
 // separator of csv files, and the second opens those files again that need it.
 func (sc *Scanner) openAll(ctx context.Context) error {
+	// Divide returns a manifest that has only the files and their splits.
 	listing, err := sc.listing.Divide(ctx)
 	if err != nil {
 		return err
@@ -123,6 +125,8 @@ func (sc *Scanner) openAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// finalSplits makes a single split of each file that could not be opened, or whose separator is not that of the
+	// first file. That split is then read with the first file's separator.
 	sc.openedSplits = sc.listing.finalSplits(listing.Splits, func(id plan.SplitID) *fileheader.Header {
 		return headers[id.File]
 	})
@@ -143,6 +147,7 @@ func (sc *Scanner) openHeaders(ctx context.Context, splits []plan.Split, lenient
 	headers := make([]*fileheader.Header, len(sc.listing.files))
 	return headers, parallel.Try(ctx, len(splits), func(ctx context.Context, i int) error {
 		id := splits[i].SplitID
+		// Only a file's first split is needed for its header.
 		if id.Part > 0 {
 			return nil
 		}
@@ -173,6 +178,8 @@ func (sc *Scanner) setSchemaFromManifest(ctx context.Context, m *plan.Manifest) 
 	if sc.source.Test { // the process that has assembled it knew the names of the training data
 		sc.SpellLike(m)
 	}
+	// The columns of jsonl files depend on all their lines, so FieldsIn takes them from the manifest, without the
+	// partition keys. It returns nil for other formats.
 	return sc.setSchema(ctx, headers, sc.listing.headerReader().FieldsIn(m, len(sc.listing.keyNames)))
 }
 

@@ -157,8 +157,8 @@ func (st *SplitStore) decoded(id plan.SplitID) *rowindex.DecodedSplit {
 
 // dropDamaged forgets a split whose file in the cache has become unreadable, so that it is decoded again.
 func (st *SplitStore) dropDamaged(id plan.SplitID, s *rowindex.DecodedSplit) {
-	st.decoder.AvoidCache()
-	_ = s.Data.Close() // other readers fail too, and come here
+	st.decoder.AvoidCache() // from now on, splits are read from their source and not from the disk cache
+	_ = s.Data.Close()      // other readers fail too, and come here
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	if state := st.splits[id]; state != nil && state.decoded.Load() == s {

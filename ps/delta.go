@@ -21,10 +21,13 @@ type dirtyColumns struct {
 // smaller ranges the cost of a checkpoint is the number of files, not their size.
 const minDeltaSize = 1 << 18
 
-// newDirtyColumns returns an empty bitmap for a range of which a full snapshot was just taken, or nil if deltas are
-// not used. That is so for a small range; under an admission policy, where columns can also expire, which a delta
-// cannot express; and if so few of the possible columns are stored that the bitmap, at one 4-byte value for 32
-// columns, would be more than half their size.
+// newDirtyColumns returns an empty bitmap for a range of which a full snapshot was just taken, or nil if deltas are not
+// used. That is so in three cases:
+//   - The range is small.
+//   - It has an admission policy, under which rare columns are not stored and unused ones expire. A delta cannot
+//     express that a column is gone.
+//   - So few of the possible columns are stored that the bitmap, at one 4-byte value for 32 columns, would be more than
+//     half their size.
 func newDirtyColumns(t *sparseParameters) *dirtyColumns {
 	size := t.rowStore.size()
 	if t.admission != nil || size < minDeltaSize || t.layout.columns()/16 > size {
@@ -64,6 +67,7 @@ func (c *dirtyColumns) offsets() []uint32 {
 // freezeDelta sets the offsets of s to the dirty columns. It returns a view of them, or copies them and returns nil.
 func (t *sparseParameters) freezeDelta(s *Snapshot) frozenRows {
 	s.Offsets = t.dirty.offsets()
+	// A store that is a flat array has no copy-on-write views.
 	if x, ok := t.rowStore.(interface{ freeze() frozenRows }); ok {
 		return frozenDelta{x.freeze(), t.dirty.size(t)}
 	}

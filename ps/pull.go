@@ -34,6 +34,7 @@ func (r *Range) releasePulls() (answers []PullResponse) {
 			if shared == nil {
 				shared = slices.Concat(stateOf(r.parameters).Attachment(h.pull.Worker, false)...)
 			}
+			// The driver calls Done when it no longer needs the values. These belong to no pool, so it does nothing.
 			answers = append(answers, PullResponse{Ticket: h.ticket, Values: shared, Done: func() {}})
 		}
 		clear(held[len(still):])
@@ -42,8 +43,9 @@ func (r *Range) releasePulls() (answers []PullResponse) {
 	return answers
 }
 
-// sharesResponse reports whether a pull gets only the attachment that is the same for all workers but the first. If
-// the pulls accept read-only memory (Lend), one copy serves all trainers, and stays in the CPU cache while it is sent.
+// sharesResponse reports whether a pull asks for no columns, and so gets only the attachment. That is the same for all
+// workers but worker 0, which may get the sums that it relays. If the pulls accept read-only memory (Lend), one copy
+// serves all trainers, and stays in the CPU cache while it is sent. A PackedState builds each response itself.
 func (r *Range) sharesResponse(p *Pull) bool {
 	state := stateOf(r.parameters)
 	_, packed := state.(PackedState)
@@ -70,6 +72,7 @@ func (r *Range) mustWait(round param.Round) bool {
 func (r *Range) Pull(p Pull, ticket PullTicket) (answers []PullResponse) {
 	// A term that is newer than the range's fences the worker's former trainer, whose held pulls are rejected here.
 	answers, err := r.workers.admit(p.Worker, p.Term)
+	// Checked says that the same offsets were validated with an earlier request.
 	if err == nil && !p.Checked {
 		err = r.spec.checkOffsets(p.Worker, p.Offsets)
 	}
@@ -83,6 +86,7 @@ func (r *Range) Pull(p Pull, ticket PullTicket) (answers []PullResponse) {
 		return append(answers, PullResponse{Ticket: ticket, Err: err})
 	}
 	if r.mustWait(p.Round) {
+		// If the worker then has too many held pulls, hold drops the oldest, and returns its response as superseded.
 		return append(answers, r.workers.hold(p, ticket)...)
 	}
 	return append(answers, r.respond(&p, ticket))
@@ -102,6 +106,7 @@ func (r *Range) checkPull(p *Pull) error {
 	version := param.Round(r.version)
 	furthest := param.Round(r.version) + 1 // the latest round that the worker may ask for
 	if r.async != nil {
+		// Workers advance separately here. next is the first round for which the range lacks this one's contribution.
 		furthest = r.next(p.Worker) + 1
 	}
 	for p.Worker > 0 && r.spec.isRelay(furthest) {
@@ -110,6 +115,8 @@ func (r *Range) checkPull(p *Pull) error {
 	switch {
 	case p.Round > furthest:
 		return r.spec.errorf(param.Invalid, "worker %d pulls version %d at version %d", p.Worker, p.Round, r.version)
+	// The asynchronous modes answer any older round with the current values. hasPrevious is false at version 0 and
+	// after a restore from a checkpoint.
 	case r.async != nil || p.Round >= version || p.Round+1 == version && r.round.hasPrevious:
 		return nil
 	}

@@ -16,10 +16,11 @@ import (
 //
 // Two things change untouched columns all the same, so reads correct the stored values for them:
 //
-//   - A deferred L2 penalty (optim.DeferredL2). Its clock is the sum of the penalties of the rounds so far. Each key
-//     stores the clock of its last update, and CatchUp shrinks its weight by the difference. The clock restarts every
-//     optim.ClockRounds, since a float32 that only grew would become too coarse.
-//   - Expiry (admissionTracker), by which a column that was not touched for some rounds has its initial values again.
+//   - A deferred L2 penalty (optim.DeferredL2), which shrinks each weight by a small factor in every round. A clock
+//     adds up the amounts of all rounds, and each key has a slot with the clock of its last update. CatchUp multiplies
+//     the weight by exp(-d/√a), where d is the difference of the two, and a the key's accumulator, or 1 if it has none.
+//   - An admission policy, which bounds memory. It stores a column only once enough contributions have touched it. A
+//     column that none has touched for some rounds expires, and has its initial values again.
 
 // sparseParameters is the parameter store (roundParameters) of a Range whose synchronous rounds update only the touched
 // columns. The cost of a round depends on the size of its contributions, not on the number of columns.
@@ -34,7 +35,7 @@ type sparseParameters struct {
 	rule     optim.Rule    // the update rule, which is lazy
 	factors  factorLookup  // the factors of the keys' penalties
 	undoRows columnList    // the previous values of the columns that the last round changed, in the pulled slots
-	dirty    *dirtyColumns // the columns written since the last full snapshot; nil without delta snapshots
+	dirty    *dirtyColumns // the columns written since the last full checkpoint; nil without incremental ones
 
 	// The sum of the round so far is partial plus pending.
 	adder        sparseAdder // adds them up
@@ -44,7 +45,7 @@ type sparseParameters struct {
 	pendingKeys  int         // the number of keys in pending
 	pendingLimit int         // pending is added up once pendingKeys exceeds both this and the keys of partial
 
-	// These are used for the updates of a replica (sumDuring).
+	// A range sends each round's sum to its replica, which applies it too. sumDuring uses these to record that sum.
 	recorded        *columnList // if not nil, apply copies the sum here
 	expectedColumns int         // the capacity for the next recorded sum: a little more than the last one had
 
@@ -65,7 +66,7 @@ type sparseParameters struct {
 const maxPendingKeys = 1 << 20
 
 // FewWorkers is the number of workers up to which all contributions wait for the end of their round, since partial sums
-// would take more memory than they do.
+// would take more memory than they do. For such a job, parameters.go sets pendingLimit to the largest int.
 const FewWorkers = 8
 
 func newSparseParameters(l columnLayout, r rowStore, rule optim.Rule) *sparseParameters {
@@ -185,9 +186,11 @@ func (t *sparseParameters) apply(round optim.RoundInfo, penalized int) {
 	t.undoRows.reset()
 	t.reserveSum(&t.undoRows)
 	if t.deferred != nil {
+		// Keys store the clock as a float32, which would become too coarse for one round if it only grew.
 		if round.Number > 0 && round.Number%optim.ClockRounds == 0 {
 			t.restartClock()
 		}
+		// Tick adds this round's amount. Combine stores the new clock in the keys that it updates.
 		round.Clock = t.deferred.Tick(t.clocks[0], round)
 	}
 	t.adder.each(t.sumSources(), func(p *sumChunk) {
@@ -202,18 +205,23 @@ func (t *sparseParameters) apply(round optim.RoundInfo, penalized int) {
 		t.read(t.before, p.offsets)
 		t.undoRows.append(p.offsets, nil, t.before, width)
 		round.Factors = t.factors.of(p.offsets)
+		// Combine turns the sum into the update. If workers push their own steps, as with sgd and adagrad, it divides a
+		// weight's summed change by its count, so the weight moves by the mean of the workers that touched it. If they
+		// push gradients, it takes one step on the round's mean gradient.
 		t.rule.Combine(t.after, t.before, p.values, t.counts, round, countBelow(p.offsets, penalized/width)*width)
 		t.dirty.add(p.offsets)
 		if t.admission == nil {
 			t.rowStore.write(p.offsets, t.after)
 			return
 		}
-		// Only columns that have been touched often enough are stored. Expired ones that do not qualify are dropped.
+		// admit returns the columns that have been touched often enough, with their updated values (fresh). The updates
+		// of the others are discarded. forgotten has those of the others that have expired, and may still be stored.
 		offsets, fresh, forgotten := t.admission.admit(p.offsets, p.counts, t.after)
 		t.rowStore.write(offsets, fresh)
 		t.rowStore.drop(forgotten)
 	})
 	if t.admission != nil {
+		// advance moves the tracker to the new version, and now and then frees expired columns.
 		t.admission.advance(t.rowStore)
 	}
 	t.clocks = [2]float64{round.Clock, t.clocks[0]}
@@ -225,6 +233,8 @@ func (t *sparseParameters) apply(round optim.RoundInfo, penalized int) {
 // penalty.
 func (t *sparseParameters) restartClock() {
 	stored := storedColumns(t.rowStore, t.layout.columns())
+	// A piece has about readKeys keys, so that it stays in the CPU cache, but at least fetchColumns columns, so that
+	// their cache misses overlap.
 	for some := range slices.Chunk(stored, max(fetchColumns, readKeys/t.layout.width)) {
 		t.allSlots = resize(t.allSlots, len(some)*t.layout.width*t.rule.Slots())
 		t.rowStore.read(t.allSlots, some)
@@ -234,7 +244,7 @@ func (t *sparseParameters) restartClock() {
 			t.dirty.add(some)
 		}
 	}
-	t.clocks[0] = optim.ClockStart
+	t.clocks[0] = optim.ClockStart // almost 0, since a clock of exactly 0 marks a key that is not penalized
 }
 
 // sumDuring returns the same as sum, but records it while apply runs. That takes one copy instead of three.
@@ -265,6 +275,7 @@ func countBelow(offsets []uint32, n int) int {
 	return m
 }
 
+// read fills dst with the current values of some columns. The length of dst says how many leading slots are wanted.
 func (t *sparseParameters) read(dst []float32, offsets []uint32) {
 	t.readAged(dst, offsets, 0)
 }
@@ -303,6 +314,7 @@ func (t *sparseParameters) readLeading(dst []float32, offsets []uint32, clock fl
 	}
 }
 
+// weights appends the current weights of all keys to dst. If stored values need correcting, it goes through read.
 func (t *sparseParameters) weights(dst []float32) []float32 {
 	if t.admission == nil && t.deferred == nil {
 		return t.rowStore.weights(dst)
@@ -310,6 +322,8 @@ func (t *sparseParameters) weights(dst []float32) []float32 {
 	return appendWeights(dst, t, t.layout)
 }
 
+// save copies the stored values into a snapshot. seen is the admission policy's record of how often, and when last,
+// each column was touched.
 func (t *sparseParameters) save(s *Snapshot) {
 	t.rowStore.save(s)
 	if t.admission != nil {
@@ -367,6 +381,7 @@ func (t *sparseParameters) sum() PartialSum {
 	return PartialSum{Offsets: slices.Clone(t.partial.offsets), Counts: slices.Clone(t.partial.counts), Values: values}
 }
 
+// undo returns a copy of what the last round has overwritten, so that a moved range can serve the previous version.
 func (t *sparseParameters) undo() *UndoRecord {
 	return &UndoRecord{Offsets: append([]uint32{}, t.undoRows.offsets...), Values: slices.Concat(t.undoRows.values...)}
 }

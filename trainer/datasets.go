@@ -56,6 +56,7 @@ func newDatasets(config *Config, budget *rowstore.Budget) *datasets {
 	if d.coded != nil {
 		config.Train = d.coded
 	}
+	// Values says which feature values the model kind accepts. Every choice but AnyValues rules out negative ones.
 	if k := config.Plan.Job.Model.About(); k.Values != kind.AnyValues {
 		config.Train = onlyNonnegative(config.Train, config.Plan.Train, k.Name)
 		config.Test = onlyNonnegative(config.Test, config.Held, k.Name)
@@ -154,5 +155,6 @@ func (d *datasets) measuredRows(set plan.Set, rows *batch.CSR) func(i int) bool 
 	if !slices.Contains(rows.Weights, 0) {
 		return belongs
 	}
+	// A row of weight 0 that does have values, such as a sparse one, is still measured.
 	return func(i int) bool { return belongs(i) && (rows.Weights[i] != 0 || rows.Offsets[i] < rows.Offsets[i+1]) }
 }

@@ -133,7 +133,7 @@ func (r *groupReader) deliver(own *GroupRows, rows *batch.CSR, list []int) error
 // take replaces the rows by copies of the listed ones.
 func (g *GroupRows) take(rows *batch.CSR, list []int) {
 	g.Reset()
-	g.Reserve(0, 0)
+	g.Reserve(0, 0) // adds the leading 0 of Offsets if that is missing
 	g.Positions = g.Positions[:0]
 	for _, i := range list {
 		lo, hi := rows.Offsets[i], rows.Offsets[i+1]
@@ -194,6 +194,7 @@ func (u *groupUnit) score(c *Config, model evaluationModel, rows *batch.CSR) err
 	recorder := metric.NewRecorder(&outcomes)
 	model.Evaluate(rows, func(int) bool { return true }, model.weights, recorder)
 	u.sum.Unknown += recorder.Unknown
+	// The text names the memory in the error if there is no room for it.
 	if err := u.rows.Grow(c, len(outcomes), "the scores"); err != nil {
 		return err
 	}

@@ -55,6 +55,7 @@ func (b *batchPrefetcher) request(ctx context.Context, round param.Round) <-chan
 		ctx, b.cancel = context.WithCancel(ctx)
 		b.ahead = lease
 		go func() {
+			// Do turns a panic of the build into an error, which fails only this job.
 			b.built <- b.host.goroutines.Do(func() error { return b.build(ctx, lease) })
 		}()
 	}
@@ -105,6 +106,7 @@ func (b *batchPrefetcher) build(ctx context.Context, lease *blockLease) (err err
 	// Report progress after each shard, since a batch may need many shards that are shuffled together, and loading them
 	// all can exceed the stall timeout.
 	b.source.loaded = func() { b.host.tickQueued(lease.round) }
+	// Slow just calls the function, except in experiments that simulate a slow trainer.
 	b.host.config.Slow(func() {
 		err = b.source.batch(ctx, lease.round, block)
 		// Some models, and every user's own model (User), do part of their work before the parameters arrive.
@@ -125,6 +127,7 @@ func (h *Host) tickQueued(built param.Round) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, r := range h.mu.workers {
+		// A worker in round r waits at most for the batch of round r+1, and earlier rounds are served first.
 		if r.round.Load()+1 >= uint64(built) {
 			r.ticks.Add(1)
 		}

@@ -59,6 +59,8 @@ func (h *Host) NewScorer(ctx context.Context, set plan.Set, rows int64) (*Scorer
 	// (RowValues). A Finisher, which converts the servers' parameters to those of the saved model, must see all columns
 	// anyway.
 	few := !finishes && 4*rows*p.RowValues()*int64(p.Width) < int64(p.Keys)
+	// readsPerShard says that the model is large, and read in parts in any case. The 0 only chooses which range is read
+	// first.
 	model, err := h.reader.readModel(ctx, few || h.reader.readsPerShard(), 0)
 	return &Scorer{h, model, set}, err
 }
@@ -96,6 +98,7 @@ func (s *Scorer) Add(ctx context.Context, shards []*batch.CSR, into *metric.Summ
 // limit is raised to the block's largest label, since labels may have grown since the limits were set.
 func (h *Host) boundsOf(b *batch.Block) (bounds linalg.MeanBounds) {
 	step := h.step.Load()
+	// bounds is still the zero value here, so the second test asks whether the step has no limits.
 	if step == nil || step.bounds == bounds || b.Rows() == 0 {
 		return bounds
 	}

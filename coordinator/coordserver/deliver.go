@@ -76,7 +76,8 @@ func deliveryOf(r *parleyv1.SubmitRequest, j *job.Job) *resultDelivery {
 	return &resultDelivery{File: c.GetFile(), Force: c.GetForce(), Fresh: c.GetFresh(), Resume: r.GetResume()}
 }
 
-// order returns the order to write the results or, with done, only to remove the claim file.
+// order returns the order to write the results or, with done, only to remove the claim file. Pass is the job's secret,
+// which gives a node access to its parameters.
 func (d *resultDelivery) order(r *jobRecord, done bool) *parleyv1.CoordinatorMessage {
 	return &parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Deliver{Deliver: &parleyv1.Deliver{
 		Job: string(r.id), Output: r.job.Output, Claim: &parleyv1.Claim{
@@ -195,6 +196,7 @@ func (jd *jobDriver) deliveredLocked(now time.Time, r *jobRecord, x *session, m 
 				Message: "the results are in " + r.job.Output,
 			})
 		}
+		// A coordinator that stores no jobs has no write to wait for.
 		if !jd.persists() {
 			d.removeClaim(r)
 		}

@@ -57,6 +57,7 @@ func (s *Server) Submit(ctx context.Context, r *parleyv1.SubmitRequest) (reply *
 	}
 	// Persist now, so that the job survives a restart. A failed write is retried later.
 	if !s.replicated() && s.persists() {
+		// false leaves out the jobs that are backing off after a failed write.
 		s.writer.writeAll(false)
 	}
 	return reply, nil
@@ -88,11 +89,14 @@ func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *pki.Cal
 	if rec := s.jobs.orphanOf(r, owner, j); rec != nil {
 		return &parleyv1.SubmitReply{Job: string(rec.id), Known: true}, nil
 	}
+	// This rejects a job that cannot share its output with one that has not ended: if either is a stream or publishes
+	// versions, or if the new one would resume the other.
 	if err := s.jobs.checkResume(r, owner, j); err != nil {
 		return nil, err
 	}
 	rec := newRecord(s.jobs.newID(j.Name), j, s.config, s.jobs.nextSubmission(), now)
 	rec.run = r.GetRun()
+	// The delivery tracks who writes the results to the output when the job has ended.
 	rec.delivery = deliveryOf(r, j)
 	rec.user = user
 	rec.owner = owner

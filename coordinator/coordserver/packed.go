@@ -54,6 +54,7 @@ func (r *jobRecord) packedOf(train, test *plan.Manifest) *packedManifests {
 		return r.packed
 	}
 	transform := r.splitTransform(train)
+	// about describes the model kind, on which the files of the model depend.
 	about := r.job.Model.About()
 	// These are the model's files other than model.json and the parameters. They must not be changed.
 	files := sync.OnceValue(func() map[string][]byte { return report.ModelFiles(about, train) })
@@ -127,7 +128,7 @@ func (jd *jobDriver) packAheadLocked(r *jobRecord) {
 		packed := r.packedForTraining()
 		jd.tasks.Go(func() {
 			err := jd.catch(r.id, func() {
-				p.Hash()
+				p.Hash()                  // only the first call has to hash the dictionaries
 				if !p.Job.Data.Refits() { // with data.refit the job trains again, and rarely saves this model
 					_, _ = packed.prepared() // saving reports the error
 				}

@@ -156,6 +156,7 @@ func New(config Config) *Server {
 	}
 	s.memory = &memoryHolder{environment: env, jobs: s.jobs, driver: s.driver}
 	if env.persists() && !env.replicated() { // nobody else knows s yet, so no lock is needed
+		// The roster remembers the lost nodes, which the status of the cluster lists.
 		s.members.roster.lost = s.store.loadRoster(config.Limits.Takeover)
 		s.recoverJobsLocked(s.store.load())
 	}
@@ -187,7 +188,8 @@ func (s *Server) Run(ctx context.Context) error {
 }
 
 // tick expires leases, ticks the active jobs, starts queued ones, and tidies up ended ones. at is the system time,
-// which retention goes by. Leases and machines go by the pausableClock.
+// which retention goes by. Leases and machines go by s.clock, which leaves out the time during which this process was
+// suspended.
 func (s *Server) tick(at time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -199,13 +201,16 @@ func (s *Server) tick(at time.Time) {
 	s.members.excuseSilentLocked(now)
 	// Nodes whose heartbeats wait behind their own large messages are told that the coordinator is still there.
 	s.nodes.ackDelayed(now)
+	// retire takes the jobs that are no longer active off the list s.jobs.active.
 	s.jobs.retire()
 	// The jobs learn of new nodes, and of those that have become unreachable or can be reached again.
 	s.members.links.announceJoinsLocked(now)
 	s.members.links.reviewLocked(now)
 	for _, r := range s.jobs.active {
-		// Besides its tick, a job may stop having to run alone, and has its orders sent. If it waits for the nodes of
-		// an earlier coordinator, their addresses are probed. If it has ended, the delivery of its results advances.
+		// guardLocked confines a panic to this job. A job that was made to run alone, as after nodes died beside it,
+		// may share nodes again once it has come further than it did then. The job's orders are sent. If it waits for
+		// the nodes of an earlier coordinator, their addresses are probed. If it has ended, the delivery of its results
+		// advances.
 		s.driver.guardLocked(r, func() {
 			r.machine.Tick(now)
 			s.driver.reviewSharingLocked(r)
@@ -215,6 +220,8 @@ func (s *Server) tick(at time.Time) {
 		})
 	}
 	s.driver.startQueuedLocked(now)
+	// Nodes that have asked to leave may go once they have no work. Jobs that have ended a while ago are archived:
+	// their events and most of their outcome are then only on disk.
 	s.members.releaseDrainedLocked()
 	s.driver.archiveEndedLocked(at)
 	if s.config.Memory != nil {
@@ -238,6 +245,7 @@ func (s *Server) addLocked(r *jobRecord) {
 	if !r.archived {
 		s.driver.setMachineLocked(r, r.machine)
 	}
+	// spec is the job as JSON, and nil if it was lost with the stored state. The term is that of the Raft leadership.
 	if s.config.Observe != nil && r.spec != nil {
 		s.config.Observe(JobLog{server: s, record: r, term: s.lead.term})
 	}

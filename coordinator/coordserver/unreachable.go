@@ -196,7 +196,9 @@ func (w *linkWatcher) dialBack(ctx context.Context, x *session) (failed bool) {
 	return failure != nil
 }
 
-// decodeLinkFailure converts the report of a failed connection, from a dial-back or from a node's heartbeat.
+// decodeLinkFailure converts the report of a failed connection, from a dial-back or from a node's heartbeat. Refused
+// says that it failed at once, which load cannot explain. Heard says that data has arrived from the address meanwhile,
+// so the link may only be slow.
 func decodeLinkFailure(m *parleyv1.LinkFailure) reachability.Failure {
 	return reachability.Failure{Address: m.GetAddress(), Error: m.GetError(), Refused: m.GetRefused(), Heard: m.GetHeard()}
 }
@@ -226,6 +228,7 @@ func (w *linkWatcher) reviewLocked(now time.Time) {
 		return
 	}
 	for _, r := range w.jobs.active {
+		// Joining a node again updates what the job knows of it, here member.Unreachable.
 		w.driver.stepLocked(r, func() { r.join(now, announced) })
 	}
 }
@@ -271,6 +274,7 @@ func (x *session) condition(now time.Time) reachability.Condition {
 	switch {
 	case now.Sub(x.heartbeat.last) > late:
 		return reachability.Silent
+	// linkBusy says that the node's network interface has had so much traffic that calls may time out.
 	case x.linkBusy || wasLate:
 		return reachability.Busy
 	}

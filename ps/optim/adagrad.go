@@ -30,6 +30,8 @@ type adagrad struct {
 	penalty l2Step // the server's step on the L2 penalty
 }
 
+// Workers read and change both the weight and the accumulator. Local says that they take steps of their own. An L2
+// penalty changes untouched keys too, so the rule is lazy only without one.
 func (adagrad) Slots() int   { return 2 }
 func (adagrad) Pulled() int  { return 2 }
 func (adagrad) Pushed() int  { return 2 }
@@ -57,12 +59,14 @@ func (r adagrad) StepFactors(state []float32, n int, index []uint32, values, sum
 // The shrinking is an implicit step on the L2 penalty, at the key's own learning rate. It divides a weight by 1 +
 // Steps·p.rate·f²·p.shares[m]/(√a + epsilon). Steps is the mean rows of a worker, p.rate the learning rate times the
 // L2 strength, and f the key's penalty factor. p.shares corrects for taking the mean over the m workers that touched
-// the key.
+// the key, which moves a rare key further for each row than a frequent one. With W workers it is (W + 1)/(m + 1), and W
+// for m = 0. The package comment derives that.
 func (r adagrad) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	n := len(touched)
 	linalg.AddMean(dst[:n], src[:n], change[:n], touched)
 	linalg.Add(dst[n:2*n], src[n:2*n], change[n:2*n])
 	if p := r.penalty; p.rate > 0 {
+		// The kernel takes a single strength, so it is called for each run of keys with the same penalty factor.
 		round.Factors.eachRun(penalized, func(lo, hi int) {
 			linalg.ShrinkAdaGrad(dst[lo:hi], dst[n+lo:n+hi], touched[lo:hi],
 				round.Factors.SquareTimes(lo, round.Steps*p.rate), r.epsilon, p.shares)
@@ -93,6 +97,7 @@ func (r dampedAdaGrad) StepRowsIn(round int64) func(state []float32, n int, inde
 	return r.atRound(round).StepRows
 }
 
+// Combine is that of adagrad, with the decayed rates. round.Turn is the round's position in the run, from 0.
 func (r dampedAdaGrad) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	r.atRound(round.Turn).Combine(dst, src, change, touched, round, penalized)
 }
@@ -113,6 +118,7 @@ func (r gradientAdaGrad) Combine(dst, src, change []float32, touched []uint32, r
 	// update applies the schedule, weight decay and clipping, and calls the kernel for spans of keys. s.mean turns
 	// their summed gradients, s.sums, into g.
 	r.update(dst, src, change, round, penalized, func(s keySpan) {
+		// twoSlots pairs the span's weights with its accumulators: first the new ones, and then the old ones.
 		linalg.AdaGrad(s.twoSlots(dst, dst, n), s.twoSlots(s.weights, src, n), s.sums, touched[s.lo:s.hi],
 			linalg.AdaGradStep{GradientScale: s.mean, Rate: float32(s.rate), Epsilon: float32(r.epsilon)})
 	})

@@ -32,7 +32,8 @@ type FullBatchOptimizer interface {
 	// Task says what workers compute in the next pass.
 	Task() param.FullBatchTask
 	// Part is the fold that the task holds out, or that ValidationLoss is for. Folds count from 1, and 0 is none. Its
-	// higher bits may carry the stage of a loss's smoothing (param.WithStage).
+	// higher bits may carry two more settings for the workers (param.WithStage, param.WithDamping): how often the
+	// rounded corner of a loss such as the pinball loss has been narrowed, and the curvature to add to the Hessian.
 	Part() int
 	// Penalty returns the current L2 regularization strength.
 	Penalty() float64
@@ -120,6 +121,7 @@ type FullBatch struct {
 
 // NewFullBatch takes the constructor of an optimizer for the range of n keys that starts at lo.
 func NewFullBatch(create func(lo, n int) FullBatchOptimizer) FullBatch {
+	// The empty range gives it a shape until On names the real one.
 	return FullBatch{create: create}.On(0, 0)
 }
 

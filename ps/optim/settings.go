@@ -32,7 +32,7 @@ type Settings struct {
 	Adaptive     bool    // adagrad normalizes the features and lets its rate decay (normalizedAdaGrad)
 	Damping      float64 // if above 0, adagrad has this epsilon and lets its rate decay (dampedAdaGrad)
 	Cooled       bool    // sgd applies a falling share of the changes in the last rounds (cooledSGD)
-	SparseStream bool    // the job trains on a stream of sparse rows or documents
+	SparseStream bool    // the rows are a sparse stream, so Adaptive allows for small batches when it scales features
 
 	// These are for gradient rules, whose workers push gradients.
 	Decay float64 // decoupled weight decay (Loshchilov, Hutter, ICLR 2019)

@@ -30,6 +30,7 @@ func (s *Server) Yield(job param.JobID, id param.RangeID) (*RangeTransfer, error
 		return nil, err
 	}
 	pass := s.pass(job)
+	// A moving range is left out of Holdings, the list of its ranges that this server reports to a coordinator.
 	h.moving.Store(true)
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -103,10 +104,12 @@ func (s *Server) install(job param.JobID, id param.RangeID, era int, r *ps.Range
 	h := newHostedRange(job, era, r)
 	h.isReplica.Store(id.IsCopy())
 	s.mu.jobs[job][id] = h
+	// The server notes whether it has a full-batch range, on which even a small request can start a long computation.
 	s.noteMethod(r)
 	return nil
 }
 
+// applied returns the number of updates that the range has applied.
 func (h *hostedRange) applied() int64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()

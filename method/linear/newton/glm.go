@@ -12,8 +12,8 @@ import (
 // This file has GLM, which chooses each pass of Newton's method and decides when to stop. The objective is the mean
 // loss plus an L2 penalty on the first Penalized parameters (keys). The others are biases. The trial point is the
 // weights that a pass evaluates, and the line search accepts or rejects it. The embedded newton has the objective at
-// the start (initial) and at the accepted point (objective), and the negative change that the current step predicts
-// (predicted).
+// the start (initial) and at the accepted point (objective). Its field predicted is the change of the objective that
+// the quadratic model predicts for the current step, which is a negative number.
 //
 // The task says what the next pass sums: the gradient with the Hessian or its Diagonal, a Product of the Hessian with a
 // direction of the conjugate gradients, the ValidationLoss of a held-out fold, or nothing (Over).
@@ -74,8 +74,9 @@ func NewGLM(s Settings, keys int) *GLM {
 	g := &GLM{
 		newton:         newton{l2: s.L2, tolerance: s.Tolerance},
 		NewtonSettings: *s.Solver,
-		folds:          min(s.Parts, param.Parts),
-		maxPasses:      s.Passes,
+		// s.Parts is the number of folds that the job asks for, and param.Parts the most that are supported.
+		folds:     min(s.Parts, param.Parts),
+		maxPasses: s.Passes,
 	}
 	if g.Exact {
 		g.hessianKeys = keys
@@ -86,6 +87,7 @@ func NewGLM(s Settings, keys int) *GLM {
 
 // Shape returns how many vectors the solver keeps, how many of them workers pull, and how many sums it needs.
 func (g *GLM) Shape() optim.Shape {
+	// Workers pull the trial point and the accepted point. hessianKeys is 0 unless the range stores the Hessian.
 	return optim.Shape{Slots: slotExact + g.hessianKeys, Pulled: 2, Terms: newtonTerms}
 }
 
@@ -102,7 +104,8 @@ func (g *GLM) Memory() record.Fields {
 	return fields
 }
 
-// Part encodes the validation fold, the smoothing stage and the damping of the next pass.
+// Part packs three settings of the next pass into one integer for the workers: the fold that it holds out (from 1, or 0
+// in the final fit on all rows), the smoothing stage and the damping.
 func (g *GLM) Part() int {
 	return param.WithStage(g.fold(), param.WithDamping(g.smoothingStage, g.damping))
 }
@@ -154,6 +157,7 @@ func (g *GLM) Gather(sums []float32, loss, weight float64) {
 		g.gatherExact(sums, loss, weight)
 	default:
 		g.gather(sums, loss, weight, g.Penalty())
+		// After a trial point, slotResidual has the gradient of the objective.
 		if task != param.Product && g.Prior { // gather has added l2·w, which must be l2·(w - start)
 			gradient := g.Slot(slotResidual)
 			g.MeanGradient(gradient, gradient, 1, g.Slot(slotStart), -g.Penalty())
@@ -173,6 +177,7 @@ func (g *GLM) Sum(dst []float64, lo, hi int) {
 	gradient := g.Slot(slotResidual)
 	for i := lo; i < hi; i++ {
 		if d, r := float64(x[i])-float64(start[i]), float64(gradient[i]); i < g.Penalized {
+			// SquareTimes multiplies by the square of the key's own factor on the penalty.
 			dst[termDistance] += g.Factors.SquareTimes(i, float64(d*d))
 		} else {
 			dst[termBiases] += float64(r * r)
@@ -212,6 +217,7 @@ func (g *GLM) Move(totals []float64) {
 // that the features explain.
 func (g *GLM) ResidualDispersion() float64 {
 	if g.Deviance > 0 {
+		// The floor keeps the noise, and with it the threshold for convergence, above 0 for a perfect fit.
 		return float64(g.Dispersion * max(1e-4, min(1, 1-(g.initial-g.objective)/g.Deviance)))
 	}
 	return g.Dispersion
@@ -221,7 +227,10 @@ func (g *GLM) ResidualDispersion() float64 {
 func (g *GLM) evaluateTrial(totals []float64) {
 	objective := g.loss/g.weight + float64(g.Penalty()/2*totals[termDistance])
 	best := g.objective
+	// iterations counts the accepted points of this minimization. Each fold, L2 level and smoothing stage has its own.
 	first := g.iterations == 0
+	// accepts is the Armijo condition: the objective must fall by a share of linearChange, its first-order prediction.
+	// The first point always passes. After a rejection, a damped loss gets more damping, and a shorter step is tried.
 	if !g.accepts(objective, g.linearChange(), totals[termGradient]) {
 		g.raiseDamping()
 		g.backtrack(objective)
@@ -233,7 +242,7 @@ func (g *GLM) evaluateTrial(totals []float64) {
 	}
 	// Neither the objective nor the gradient has improved, so the step is below float32 precision.
 	if !first && objective >= best && totals[termGradient] >= g.gradientNorm {
-		g.end()
+		g.end() // returns to the accepted point, and sets the task to Over
 		return
 	}
 	g.accept(objective, totals[termGradient])
@@ -251,9 +260,12 @@ func (g *GLM) evaluateTrial(totals []float64) {
 // converged reports whether a decrease of the objective is negligible and, in the final fit, the mean prediction
 // matches the mean label. biases is the squared norm of the biases' gradient.
 func (g *GLM) converged(decrease, biases float64) bool {
+	// Rounding the corner changes the loss in proportion to its width, so a later stage needs no more accuracy than a
+	// small share (stageTolerance) of that width.
 	if g.smoothingStage > 0 {
 		return decrease <= float64(stageTolerance*g.smoothingWidth())
 	}
+	// The gradient of a bias is the mean prediction minus the mean label. Fold 0 is the final fit, on all rows.
 	if bound := g.Mean * max(leastBias, biasShare*g.tolerance); g.fold() == 0 && bound > 0 && biases > bound*bound {
 		return false
 	}
@@ -271,6 +283,8 @@ func (g *GLM) threshold() float64 {
 	if g.Dispersion == 0 { // squared loss: for a near-perfect fit, use the remaining loss as the scale
 		gain = min(gain, objective)
 	}
+	// A model that has gained next to nothing is judged against the sampling noise instead, and no decrease counts that
+	// is below the precision of float32.
 	return max(float64(tolerance*tolerance)*max(gain, g.noise(objective)), float32Resolution*g.NullLoss)
 }
 
@@ -286,11 +300,14 @@ func (g *GLM) noise(loss float64) float64 {
 // continueConjugate takes one conjugate gradient step, and starts the line search once the Newton step is accurate
 // enough.
 func (g *GLM) continueConjugate(totals []float64) {
+	// gain is by how much this step has lowered the quadratic model, and next is the new r·z. Both are 0 if only
+	// rounding errors are left.
 	gain, next := g.conjugateStep(totals)
 	share := forcing
 	if g.Thorough {
 		share = thoroughForcing
 	}
+	// truncates says that the gain was small against the mean gain of the steps so far, so another is not worth a pass.
 	solved := g.truncates(gain) && next <= float64(share*g.firstResidual)
 	if solved || next == 0 || g.cgSteps >= maxCGSteps {
 		g.startLineSearch()
@@ -304,6 +321,8 @@ func (g *GLM) Progress() optim.Progress {
 		return p
 	}
 	g.dispersion = g.ResidualDispersion()
+	// The status shows how close Measure is to Threshold. Without a Measure, it takes the last decrease of the
+	// objective.
 	p.Threshold = g.threshold()
 	if g.Exact {
 		p.Measure = -g.predicted

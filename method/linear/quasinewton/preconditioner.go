@@ -51,14 +51,15 @@ func (s *solver) refresh(sums, gram []float32) {
 			variances[i] = max(0, variances[i]-float32((1-leastVariance)*mean*mean))
 		}
 	})
+	// From the pass on in which the head's correlations are used, its columns may become regular (see regularVariance).
 	if s.Dense && s.path.passes > s.HeadAfter {
 		s.eachHeadColumn(func(_ int, b block) { roundToRegular(b.Slot(slotVariance)) })
 	}
 	if b, has := s.biases(); has { // a bias is not centered, so its diagonal element is the mean curvature itself
 		repeat(b.Slot(slotVariance), []float32{1})
 	}
-	s.gramPart = slices.Clone(gram)
-	s.age = 0
+	s.gramPart = slices.Clone(gram) // kept for the next round, in which it is sent on towards the last range
+	s.age = 0                       // counts the accepted points since this refresh
 }
 
 // The columns of an embedding are so collinear that scaling them unequally by a few percent spoils the head's inverse. So
@@ -107,6 +108,7 @@ func (s *solver) setInverse(dst []float32, b block) {
 	for i := 0; i < len(dst) && len(b.Factors) > 0; i++ {
 		dst[i] = float32(strength + float64(s.l2*b.factor(i)*b.factor(i)))
 	}
+	// penalized is the leading part of the block, without the biases.
 	repeat(dst[b.penalized().hi-b.lo:], []float32{float32(s.Damping)})
 	s.addProducts(dst, dst, b.Slot(slotVariance), s.curvature, 1)
 	// The Newton step of a rare column with a large residual would overshoot. Adding |gradient|/maxStep to the diagonal
@@ -124,6 +126,7 @@ func (s *solver) setInverse(dst []float32, b block) {
 	}
 	linalg.Invert(dst)
 	if s.l1 > 0 {
+		// Weights that the L1 penalty holds at 0 get a 0 here, so that the step leaves them out.
 		s.maskInactive(b, dst)
 	}
 }
@@ -140,6 +143,7 @@ func (s *solver) precondition(b block) {
 	inverse := s.scratch.Get(b.hi - b.lo)
 	defer s.scratch.Put(inverse)
 	s.setInverse(inverse, b)
+	// workBiases has the bias elements of the recursion's vector. Every range has a copy of them.
 	s.center(work, work, b, s.workBiases())
 	linalg.Multiply(work, work, inverse)
 }
@@ -164,6 +168,7 @@ func (s *solver) sumNorms(b block, terms []float64) {
 	linalg.Multiply(scaled, inverse, x)
 	terms[0] = linalg.DotSingles(scaled, x)
 	if s.path.fold == 0 {
+		// This is the gradient at the accepted point, plus the slope of the L1 penalty if there is one.
 		s.setPseudoGradient(x, b)
 		linalg.Multiply(scaled, inverse, x)
 		terms[1] = linalg.DotSingles(scaled, x)
@@ -220,5 +225,6 @@ func (s *solver) applyHead(solution []float64) {
 			b.Slot(slotWork)[k] = float32(solution[1+k*len(s.Head)+i] * math.Sqrt(float64(x)))
 		}
 	})
+	// Scale multiplies P, so that it has the curvature that the last step has met. It is 1 without a usable last step.
 	s.recursion.SetScale(solution[0], 1)
 }

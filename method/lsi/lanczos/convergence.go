@@ -67,6 +67,7 @@ func (l *Lanczos) converged(values, residuals []float64, scale float64) int {
 // w·w of the columns, step elements apart.
 func rayleigh(xx, xw, ww []float64, step int) (values, residuals []float64) {
 	for i := 0; i < len(xx); i += step {
+		// tiny is far below the square of any nonzero float32. It only avoids a division by 0.
 		value := max(xw[i]/(xx[i]+tiny), 0)
 		square := max(ww[i]/(xx[i]+tiny)-float64(value*value), 0)
 		values, residuals = append(values, value), append(residuals, math.Sqrt(square))
@@ -111,6 +112,7 @@ func (l *Lanczos) checkVectors(totals []float64, epoch int, c *control) decision
 	switch {
 	case c.verified == k:
 		c.obstacle = noObstacle
+	// Only another cycle could find the missing topics, and there is no time or no pass left for one.
 	case c.complete < k && (c.cut > 0 || epoch+1 >= l.Passes):
 		c.obstacle = tooFewPasses
 	default:
@@ -133,7 +135,8 @@ func (l *Lanczos) checkSubspace(p position, totals []float64, epoch int, state *
 	ww := totals[2*k*k:]
 	s := newSubspace(xx, xw, ww, k)
 	// size.rank is the number of values that are not clearly 0. It counts only if a cycle has searched beyond it, from
-	// new random directions. An update of an earlier model is never refused.
+	// new random directions. smallness is large if some row or column has tiny entries, whose small singular values
+	// could be mistaken for 0. A job that updates an earlier model with new rows (Update) is never refused.
 	if rank := size.rank(s.values, state.smallness); rank < k && p.precise && rank <= p.locked && !l.Update {
 		return decision{}, nil, param.Errorf(param.Invalid,
 			"model.topics %d: the data has only %d nonzero singular values: set it to %d or less",
@@ -150,6 +153,7 @@ func (l *Lanczos) checkSubspace(p position, totals []float64, epoch int, state *
 	// it meets a tighter bound, since its error stays in all later cycles.
 	found := min(c.complete, l.converged(s.values, s.residuals, 2*ownScale))
 	lockable := l.converged(s.values, s.residuals, ownScale)
+	// A cycle gets here a second time after refine, but counts only once.
 	if !c.refined {
 		c.failures++
 	}
@@ -157,7 +161,9 @@ func (l *Lanczos) checkSubspace(p position, totals []float64, epoch int, state *
 		c.best = found
 		c.failures = 0
 	}
-	// A cycle that ends too soon would leave worse vectors than these. It needs two passes for each block of them.
+	// A cycle that ends too soon would leave worse vectors than these. It needs two passes for each block of them,
+	// where Block is the number of vectors that one pass multiplies. measuringPasses are reserved for computing W once
+	// more.
 	passesLeft := l.Passes - epoch - 1 - l.measuringPasses()
 	cycleFits := c.cut == 0 && passesLeft >= 2*((k-lockable)/l.Block+2)
 	// Two cycles in a row without progress show that more would not help.
@@ -167,6 +173,8 @@ func (l *Lanczos) checkSubspace(p position, totals []float64, epoch int, state *
 	mixed := c.verified < k || l.converged(saved, plain, math.MaxFloat32) < k
 	switch {
 	case worthCycle && cycleFits:
+		// progress and stalls are the iteration's record of its own convergence checks, which the new cycle begins
+		// afresh.
 		c.progress = convergenceProgress{residual: 1}
 		c.stalls = 0
 		c.refined = false
@@ -177,6 +185,7 @@ func (l *Lanczos) checkSubspace(p position, totals []float64, epoch int, state *
 		return decision{action: refine}, s.improvement(lockable), nil
 	case c.verified == k:
 		c.obstacle = noObstacle
+	// A further cycle or a refinement might have helped, but did not fit.
 	case worthCycle || !c.refined:
 		c.obstacle = tooFewPasses
 	default:
@@ -206,9 +215,13 @@ type subspace struct {
 // newSubspace computes the decomposition from the k×k matrices XᵀX, XᵀW and WᵀW.
 func newSubspace(xx, xw, ww []float64, k int) *subspace {
 	s := &subspace{k: k}
+	// This is the inverse of the Cholesky factor of XᵀX, so X times it has orthonormal columns.
 	_, orthonormal, _ := linalg.Cholesky(xx, k, 0)
 	// Of xᵢ·wⱼ and xⱼ·wᵢ, the one with the shorter w has the smaller rounding error, and is in the upper triangle.
+	// mirror copies that triangle to the lower one. gradedEigen solves the eigenproblem in the orthonormal basis, and
+	// keeps small eigenvalues accurate beside large ones.
 	s.values, s.z = gradedEigen(mirror(xw, k), orthonormal, k)
+	// inBasis(M, Z) is Zᵀ·M·Z. By Pythagoras, gram is the Gram matrix of W·Z minus that of its part within X.
 	within := inBasis(xw, s.z, k)
 	s.inside = product(s.z, within, k)
 	s.gram = inBasis(ww, s.z, k)
@@ -240,6 +253,7 @@ func (s *subspace) improvement(n int) record.Fields {
 			}
 		}
 	}
+	// gram is now the Gram matrix of the improved columns. The inverse of its Cholesky factor makes them orthonormal.
 	_, orthonormal, _ := linalg.Cholesky(gram, k, 0)
 	return record.Fields{product(ofX, orthonormal, k), product(ofW, orthonormal, k), s.values}
 }

@@ -34,6 +34,7 @@ type shape struct {
 func (s shape) rank(values []float64, smallness float64) int {
 	// This is about the norm of a matrix of independent rounding errors, relative to the Frobenius norm of the data.
 	noise := unitRoundoff * (1/math.Sqrt(float64(s.rows)) + 1/math.Sqrt(float64(s.columns)))
+	// n counts the values that reach this bound. Their sum stands in for the squared Frobenius norm.
 	n := countFrom(values, max(noise*noise*linalg.Sum(values), underflow))
 	if n == len(values) {
 		return n
@@ -91,10 +92,12 @@ func (p *hostWorkers) smallness(a trainer.Assignment) (largest float64, err erro
 			var row magnitude
 			// A row of weight w counts in AᵀA as if its values were √w times as large.
 			scale := math.Sqrt(rowWeight(p.Plan, rows, i))
+			// Known leaves out the nonzeros in columns beyond those of the training data.
 			index, values, _ := rows.Known(i, int(p.Plan.Train.Columns))
 			for j, column := range index {
 				x := float64(values[j])
 				row.add(scale * x)
+				// With Center, the method decomposes A with each column's mean subtracted.
 				if p.solver.Center {
 					x -= p.mean[column]
 				}

@@ -57,10 +57,11 @@ type hostWorkers struct {
 }
 
 // Read implements trainer.FullBatch. It decodes the ranges' attachments (see rangeState), and in phase 0 joins their
-// rows of the mean and of the panel.
+// rows of the mean and of the panel. front is the worker that has pulled on behalf of all on this trainer.
 func (p *hostWorkers) Read(front *trainer.Worker) (done bool, err error) {
 	p.attachments = p.attachments[:0]
 	for id, span := range p.Plan.Ranges {
+		// Every attachment begins with the position. Cut decodes that into p, and returns the words after it.
 		rest, err := p.fields().Cut(front.Attachment(param.RangeID(id)))
 		if err != nil {
 			return false, param.Errorf(param.Invalid, "range %d: the response lacks the Lanczos stage", id)
@@ -148,7 +149,7 @@ func (p *hostWorkers) RoundBytes(workers, concurrent int) int64 {
 	return panel*(3+sums) + 8*int64(concurrent*p.rows()*p.solver.Block)
 }
 
-// rows returns the number of rows in a panel.
+// rows returns the number of rows in a panel. The plan counts Width keys for each of them.
 func (p *hostWorkers) rows() int { return int(p.Plan.Keys) / p.Plan.Width }
 
 // setPanelRows copies the rows of a range into the panel, starting at row first.
@@ -224,6 +225,8 @@ func (p *hostWorkers) multiply(a trainer.Assignment, totals []float32) (c *train
 	g := found.(*gramMultiplier)
 	width := p.solver.panelWidth(p.position)
 	all := p.rows()
+	// The totals are float64s of two words each. With precise the product consists of float64s too, and a count that
+	// exceeds the length of a part says that all of it does.
 	c = &trainer.Contribution{Pool: &p.parts, Parts: make([][]float32, len(p.Plan.Ranges)), Scalars: len(totals) / 2}
 	if p.precise {
 		c.Scalars += all * width // at least as many as any part has
@@ -276,6 +279,7 @@ func (p *hostWorkers) multiply(a trainer.Assignment, totals []float32) (c *train
 // about the earlier model (update.go), which worker 0 relays. Otherwise both are zeros.
 func (p *hostWorkers) totals(a trainer.Assignment) (words []float32, err error) {
 	smallness := 0.0
+	// sumCount is 0 in phase 0, unless the job is an update.
 	totals := make([]float64, p.solver.sumCount(p.position, 0))
 	switch {
 	case p.solver.Update && a.Worker() == 0:
