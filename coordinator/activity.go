@@ -97,12 +97,14 @@ func (m *activityMeter) currentActivity(s *Status) (name string, progress *float
 	switch {
 	case m.job.IsStream():
 		return "", nil
+	// Scanning is the phase that users see as profiling.
 	case m.phase == Scanning:
 		return "reading the data", m.units.progress()
 	case m.phase == Scoring:
 		return "scoring", s.Progress
 	case !trains:
 		return "", nil
+	// Trainers are trying settings on a sample, as they do for als.
 	case t.tunes():
 		return "tuning hyperparameters", nil
 	case m.phase == Fitting && !m.units.allDone() && unitActivities[m.units.batchSet] != "":
@@ -111,7 +113,8 @@ func (m *activityMeter) currentActivity(s *Status) (name string, progress *float
 		return "building the features", nil
 	case m.phase == Preparing:
 		return "preparing", nil
-	// The job trains, validates an epoch or scores a trial. To the user, all of that is training.
+	// working holds while the job trains or validates an epoch, and inTrial during a trial. To the user, all of that is
+	// training.
 	case t.working() || m.phase == Evaluating && t.inTrial():
 		if share := m.loadedShare(); m.phase == Training && share < 1 {
 			return "loading the rows", &share
@@ -137,7 +140,7 @@ func (m *activityMeter) currentActivity(s *Status) (name string, progress *float
 func (m *activityMeter) loadedShare() float64 {
 	p := m.data.plan
 	// The first pass has ended once the ranges are one epoch (PerEpoch rounds) beyond the version that this run began
-	// with.
+	// with. That version, resumedFrom, is 0 unless the job was resumed.
 	if !m.job.Method().FullBatch() || m.ranges.version() >= m.checkpoints.resumedFrom+param.Version(p.PerEpoch) {
 		return 1
 	}
@@ -166,13 +169,14 @@ func (m *activityMeter) earlyPassShare(s *Status) (share float64, ok bool) {
 	if !isEarly || m.phase != Training || rows < longPassRows || !method.FullBatch() || method.ReadsOnce {
 		return 0, false
 	}
-	// The first pass follows the loading of all rows. A worker that moves counts from 0 again.
+	// The workers load all rows once before their first pass, so at least that many do not belong to this pass. read
+	// may be negative, since a worker that moves counts from 0 again.
 	read := m.loadedRows() - max(rows, m.pass.loaded)
 	return min(1, float64(read)/float64(rows)), read > 0
 }
 
 // measure notes the progress of the current activity, and any sign of work. coordinatorWorks says that the job waits
-// for a BackgroundTask.
+// for a BackgroundTask. That is work which the coordinator does itself, outside the Machine.
 func (m *activityMeter) measure(coordinatorWorks bool) {
 	a := &m.current
 	if m.now.Sub(m.measured) < measureEvery || m.job.IsStream() {
@@ -208,6 +212,8 @@ func (m *activityMeter) measure(coordinatorWorks bool) {
 // so outside of training the processor use of the nodes stands in for it.
 func (m *activityMeter) workedSince(then time.Time, coordinatorWorks bool) bool {
 	if m.phase == Training {
+		// moved is about progress, not placement. A long round shows none, so it also counts that a node has reported a
+		// computation in progress (lastComputing).
 		moved := func(w *worker) bool { return !w.lastProgress.Before(then) }
 		return !m.lastComputing.Before(then) || slices.ContainsFunc(m.workers.all, moved)
 	}

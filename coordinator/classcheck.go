@@ -63,6 +63,7 @@ func checkTestLabels(train, test *plan.Manifest) error {
 // unseenClasses warns of classes that only the test data, or only the rows that are held out, have.
 // holdout is the summary of those rows, or nil.
 func (d *jobData) unseenClasses(holdout *metric.Summary) []param.Warning {
+	// d.test is the manifest of the test data, or nil.
 	if labels := d.plan.UnseenClasses(d.test); labels != nil {
 		return unseenWarning("data.test", d.test, labels,
 			"add rows of these classes to the training data, or correct their labels")
@@ -72,6 +73,8 @@ func (d *jobData) unseenClasses(holdout *metric.Summary) []param.Warning {
 		return nil
 	}
 	var labels []plan.Label
+	// ClassRows counts the evaluated holdout rows of each class. Held alone would not do, since it includes unused
+	// rows, which are in no metric. If Held equals Rows, no row of the class is left for training.
 	for k, rows := range holdout.ClassRows(len(d.train.Labels)) {
 		if l := d.train.Labels[k]; rows > 0 && l.Held > 0 && l.Held == l.Rows {
 			labels = append(labels, l)

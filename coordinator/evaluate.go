@@ -30,6 +30,7 @@ import (
 func (t *trainingWorkflow) startEvaluation() {
 	t.enter(Evaluating)
 	t.units.reset()
+	// Each evaluation may begin the early write of the model once: see saveAhead in placeUnits.
 	t.model.aheadSent = false
 	if !t.validates() && !t.inTrial() {
 		t.addEvaluation(plan.SetTrain, t.data.plan.Train)
@@ -42,6 +43,7 @@ func (t *trainingWorkflow) startEvaluation() {
 	case t.data.plan.HeldOut > 0:
 		t.addEvaluation(plan.SetHoldout, t.data.plan.Train)
 	}
+	// WeighsStop says that run.stop watches the loss with class weights, which is what training minimizes.
 	if p := t.data.plan; t.stopping.active() && p.WeighsStop() {
 		t.addEvaluation(plan.SetWeighted, cmp.Or(t.data.test, p.Train))
 	}
@@ -53,6 +55,7 @@ func (t *trainingWorkflow) startEvaluation() {
 // worker's trainer, which has the rows in its cache.
 func (t *trainingWorkflow) addEvaluation(set plan.Set, data *plan.Manifest) {
 	p := t.data.plan
+	// byWorker says that each unit of this set consists of one worker's shards. Otherwise any trainer will do.
 	if _, byWorker := p.WorkerOf(plan.Unit{Set: set}); !byWorker {
 		t.units.add(set, data)
 		return
@@ -68,10 +71,11 @@ func (t *trainingWorkflow) placeUnits() {
 	// settled says that all ranges have reached the round at which the workers have ended, and that none is moving.
 	settled := t.ranges.settledAt(t.nextHalt())
 	// Workers that were told to end early, by the time limit or for a pause, do not wait until the ranges have applied
-	// their last round, so the evaluation must.
+	// their last round, so the evaluation must. timeCut is the round at which run.time_limit ends training, or 0.
 	if !settled && (t.stopping.timeCut > 0 || t.curve.pause.round > 0) {
 		return
 	}
+	// distribute sends out the units that have no trainer yet, and reports whether all units are done.
 	evaluated := t.units.distribute(t.placement.trainers(), func(list []plan.Unit) Order {
 		return Order{Evaluate: list}
 	})
@@ -86,11 +90,13 @@ func (t *trainingWorkflow) placeUnits() {
 	switch {
 	case t.curve.pause.round > 0:
 		t.curve.reportPause(sums)
+	// The parameters are intact, so the job first tries to write a checkpoint, from which it can be resumed.
 	case err != nil:
 		t.checkpoints.failAfterCheckpoint(err)
 	case t.inTrial():
 		// The score is the loss above that of perfect predictions, so that ratios of scores are meaningful.
 		t.nextTrial(Score(sums[plan.SetValidation].ExcessLoss()))
+	// scoreEpoch starts the next epoch, or settles on the best one.
 	case t.stopping.active():
 		t.scoreEpoch(sums)
 	default:
@@ -100,14 +106,17 @@ func (t *trainingWorkflow) placeUnits() {
 
 // apply records the metrics of a unit. After a transient error the unit is distributed again.
 func (e EvaluateResponse) apply(m *Machine, from *member) {
+	// u is nil for a late response, whose unit is done or has gone to another trainer.
 	u := m.units.findHeld(e.Unit, from.Node)
 	switch {
 	case m.phase != Evaluating || u == nil:
 	case e.Err != nil:
+		// failed returns nil if the unit will be retried.
 		if err := m.units.failed(u, fmt.Errorf("evaluate the %s data: %w", u.Set, e.Err)); err != nil {
 			m.checkpoints.failAfterCheckpoint(err)
 		}
 	default:
+		// save may need this trainer's address, to fetch a part of the model from it.
 		u.address = from.Bind
 		m.units.evaluated(u, e.Summary)
 	}
@@ -116,6 +125,8 @@ func (e EvaluateResponse) apply(m *Machine, from *member) {
 // save checks that every row was counted exactly once, and has the model written. sums has the merged final evaluation.
 // A job with run.publish first has the model compared with the current version.
 func (t *trainingWorkflow) save(sums map[plan.Set]*metric.Summary) {
+	// target is the round at which training has ended, and epochs the number of whole epochs up to it. verifyRows fails
+	// the job unless each range has counted exactly these rows.
 	rows := t.data.plan.TrainRows * int64(t.stopping.epochs())
 	if t.stopping.target()%t.data.plan.PerEpoch != 0 { // an epoch was cut short, so the ranges only have to agree
 		rows = max(rows, t.ranges.status[0].Rows)
@@ -136,6 +147,8 @@ func (t *trainingWorkflow) save(sums map[plan.Set]*metric.Summary) {
 		return
 	}
 	t.enter(Saving)
+	// If the method has chosen the L2 strength itself, recordL2 copies it into the job that is saved with the model.
+	// record keeps the metrics, and derives the decision threshold of a classifier that sets model.threshold.
 	t.planner.recordL2()
 	t.model.record(sums)
 	// In a kind such as als, each worker holds a part of the model, which must be fetched from the trainer that has
@@ -144,6 +157,8 @@ func (t *trainingWorkflow) save(sums map[plan.Set]*metric.Summary) {
 		t.model.trainers = buffer.Map(t.units.list[:t.job.Run.Workers], func(u *workUnit) string { return u.address })
 	}
 	t.emit(buffer.Map(t.model.threshold.Decisions, settingEvent)...)
+	// comparedSet is the test data or the holdout in a job with run.publish, and otherwise "". It is also "" in a
+	// second fit, which keeps the comparison of the first.
 	if t.comparedSet() != "" {
 		t.askToCompare()
 		return
@@ -153,18 +168,22 @@ func (t *trainingWorkflow) save(sums map[plan.Set]*metric.Summary) {
 
 // endFit has the evaluated model written, or goes on to the second fit of data.refit.
 func (t *trainingWorkflow) endFit() {
+	// A kind with this hook has a method that chooses the number of epochs by validation while it trains.
 	_, chooses := t.hooks.(EpochChooser)
 	refits := t.job.Data.Refits() && t.model.sums[plan.SetHoldout] != nil
 	// The second fit is skipped if the first was cut short, if run.cut says so, or if the time left is too short.
 	t.refitSkipped = refits && t.budget.skipsRefit(0)
 	switch {
 	case !refits || t.refitSkipped:
+		// This logs whether the model meets the requirements of run.publish, if the job has that.
 		t.announceVerdict()
 		t.model.save(t.stopping.epochs())
 	case chooses: // the second fit needs the number of epochs, which only the assembled model tells
+		// With measureOnly the model is assembled for its statistics, but not written.
 		t.model.measureOnly = true
 		t.model.askToSave()
 	default:
+		// This begins the second fit.
 		t.endFirstFit(nil)
 	}
 }

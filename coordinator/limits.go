@@ -11,7 +11,8 @@ type Limits struct {
 	Start time.Duration
 	// Trainer is how long a job waits for a trainer, or a server, when the last one is gone.
 	Trainer time.Duration
-	// Release is how long a worker that is to move may take to end its round, before it is fenced.
+	// Release is how long a worker that is to move may take to end its round. After that it is fenced, and restarts on
+	// its new trainer as after a failure.
 	Release time.Duration
 	// Stall is how long a worker may make no progress although its node lives. It doubles with each stall of that
 	// worker.
@@ -29,7 +30,7 @@ type Limits struct {
 	Return time.Duration
 	// Local is set if all nodes run in one process. Errors then omit the node's name, which would not help the user.
 	Local bool
-	// Gather lets a job take only one node if more would slow it down.
+	// Gather lets a job confine itself to one node if more would slow it down (gather.go).
 	Gather bool
 }
 

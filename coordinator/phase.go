@@ -29,7 +29,7 @@ const (
 	Training   Phase = "training"   // workers run their rounds
 	Recovering Phase = "recovering" // the ranges are restored from a checkpoint; Training follows
 	Evaluating Phase = "evaluating" // trainers compute the metrics
-	Scoring    Phase = "scoring"    // trainers apply models to the rows; a task has no other phase after Scanning
+	Scoring    Phase = "scoring"    // trainers apply models to the rows; in a scoring job, the only phase after Scanning
 	Saving     Phase = "saving"     // one node writes the model
 	Done       Phase = "done"
 	Failed     Phase = "failed"
@@ -43,8 +43,8 @@ func (p Phase) IsEnd() bool { return p == Done || p == Failed || p == Stopped }
 type lifecycle struct {
 	// phase is the current one.
 	phase Phase
-	// entered says that a phase has been entered since the current steps began, so Machine.runSteps must skip the rest
-	// of them.
+	// entered says that the phase has changed during Machine.runSteps, which calls the functions (steps) that do the
+	// work of a phase. It then skips the rest of them, since they were meant for the former phase.
 	entered bool
 	// cause says why the job has failed or was stopped. Otherwise it is nil.
 	cause error
@@ -76,6 +76,7 @@ func (d *jobContext) enter(p Phase) {
 	d.enteredAt = d.now
 	d.phase = p
 	d.entered = true
+	// See lifecycle.times. The second fit repeats the phases that read the data, but keeps their times from the first.
 	keepsFirst := p == Training || d.firstFit != nil && (p == Scanning || p == Fitting || p == Preparing)
 	if _, again := d.times[p]; !again || !keepsFirst {
 		d.times[p] = d.now
@@ -109,9 +110,10 @@ func (d *jobContext) stop(reason string) {
 	d.end(Stopped, d.cause.Error(), "")
 }
 
-// end enters a final phase and tells all members. Unless marker is empty, that node is also told to mark the job's
-// checkpoints as those of a finished job. The mark is the hash of the plan. Nodes at broken links are no members, but
-// are told too.
+// end enters a final phase and tells all members. Unless marker is empty, that node is also told to mark the
+// checkpoints with the hash of this plan as those of a finished job, which lets later jobs delete them. Nodes at broken
+// links are no members, but are told too. Disowned has such a node drop its own part of the job, and leave the shared
+// storage alone.
 func (d *jobContext) end(p Phase, reason string, marker param.NodeID) {
 	d.enter(p)
 	for _, x := range d.members {
@@ -147,6 +149,7 @@ func (d *jobContext) begun() time.Time {
 // Enqueue puts the job into the driver's queue until Start. Meanwhile the job learns who its members
 // are, but sends them no orders. Enqueue is called before anything else.
 func (m *Machine) Enqueue() {
+	// A new Machine begins in the phase Waiting, as if it had started. That is undone here.
 	delete(m.times, Waiting)
 	m.started = time.Time{}
 	m.enter(Queued)

@@ -39,6 +39,7 @@ type RetryCounter struct {
 // countRetry counts a loss of a step at a version, and reports whether the job has failed for it. step and cause are
 // parts of that error's message.
 func (c *recovery) countRetry(r *RetryCounter, version param.Version, step, cause string) (failed bool) {
+	// The version alone would not show progress, since each trial of a hyperparameter search begins at round 0 again.
 	if scores := len(c.flow.progress().scores); r.Scores != scores || r.Version != version {
 		*r = RetryCounter{Scores: scores, Version: version}
 	}
@@ -55,8 +56,9 @@ func (c *recovery) countRetry(r *RetryCounter, version param.Version, step, caus
 	return true
 }
 
-// countInterruption records that a piece of work, named as by Placement.stepOf, was interrupted by the loss of a node.
-// It reports whether that has happened so often that the job has failed.
+// countInterruption records that a piece of work was interrupted by the loss of a node. It reports whether that has
+// happened so often that the job has failed. step is a name from Placement.stepOf, such as "reading the data", or "" if
+// the node had no work. Each name has its own counter, so that a large cluster may lose many nodes in one long round.
 func (c *recovery) countInterruption(node param.NodeID, step, reason string) (failed bool) {
 	if step == "" {
 		return false

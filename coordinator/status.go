@@ -74,6 +74,7 @@ type Status struct {
 
 // Status returns the job's current status.
 func (m *Machine) Status(now time.Time) Status {
+	// A job whose data has been released, or that had ended before a restart, has only its last status left.
 	if m.finished.status != nil {
 		return *m.finished.status
 	}
@@ -92,6 +93,7 @@ func (m *Machine) Status(now time.Time) Status {
 		Warning:  m.placement.riskWarning(),
 		Interval: m.checkpoints.interval(),
 	}
+	// A store is a place from which nodes read the data. A node says in its heartbeats that it waits for one.
 	s.Store = m.members.busyStore(s.Owner)
 	if s.Store != "" {
 		s.Why += ", and waits for the store: " + s.Store
@@ -121,6 +123,7 @@ func (m *Machine) Status(now time.Time) Status {
 func (m *Machine) describeRounds(s *Status, now time.Time) {
 	p := m.data.plan
 	if m.phase == Training && s.Interval > 0 {
+		// savedUntil is the time after which work is in no checkpoint.
 		s.Unsaved = now.Sub(m.checkpoints.savedUntil)
 	}
 	s.Quarantined = m.data.quarantined()
@@ -131,7 +134,8 @@ func (m *Machine) describeRounds(s *Status, now time.Time) {
 	if m.over() && param.Round(s.Version)%p.PerEpoch == 0 {
 		s.Epoch = int(param.Round(s.Version) / p.PerEpoch)
 	}
-	// All ranges count the same rows and losses. Their Tallies have an entry for each finished epoch.
+	// All ranges count the same rows and losses. Their Tallies have an entry for each finished epoch. runningLoss is
+	// the progressive loss of the current epoch, and lastLoss the loss of the last finished one.
 	first := m.ranges.status[0]
 	s.Rows = first.Rows
 	s.Loss = first.runningLoss()
@@ -169,5 +173,6 @@ func (p *Placement) riskWarning() string {
 // FailedOnInput reports whether the job failed before training because of its job file or data.
 func (m *Machine) FailedOnInput() bool {
 	_, trained := m.times[Training]
+	// An error is not transient if a retry would meet it again: it is Invalid, Corrupt, Diverged or Full.
 	return m.phase == Failed && !trained && !isTransient(m.cause)
 }

@@ -52,14 +52,19 @@ func (s *streamWorkflow) open() {
 		s.enter(Scanning)
 	}
 	switch servers := s.placement.wantedServers(); {
+	// headFitted, or an error of the source, has given up on the stream.
 	case s.failure != nil:
 		s.fail(s.failure)
 	// The storage has just failed, and it is too early to retry.
 	case s.reopen.backsOff():
+	// No server is searching yet, so one is asked.
 	case !s.checkpointsSearched && b.probeWriter == "" && len(servers) > 0:
 		servers[0].storage = storageProbing
 		b.probeWriter = servers[0].Node
 		s.send(b.probeWriter, Order{Probe: &ProbeStorageOrder{Write: true, Find: true, Restart: s.Restart}})
+	// There is nothing to resume, so a trainer is asked for the head, unless a response is still awaited (open), or the
+	// pause after the last one lasts (next). Once s.Head is known, the same rows are fitted again, without waiting for
+	// more.
 	case s.checkpointsSearched && !s.source.request.open() && !s.now.Before(s.source.next):
 		fit := &streamjob.FitHead{Origin: s.Origin}
 		if s.Head == nil && s.awaitsHead() {
@@ -71,6 +76,7 @@ func (s *streamWorkflow) open() {
 
 // awaitsHead reports whether the job still waits for a larger head.
 func (s *streamWorkflow) awaitsHead() bool {
+	// headSeen is when a trainer first found a row in the stream, and zero until then.
 	seen := s.source.headSeen
 	return s.isEndless() && (seen.IsZero() || s.now.Sub(seen) < min(s.job.Run.Publish.Interval(), headPatience))
 }
@@ -78,6 +84,7 @@ func (s *streamWorkflow) awaitsHead() bool {
 // headFitted handles the result of fitting the features to the head of the stream. It begins the job, or keeps waiting
 // if the head has too few rows or only one label.
 func (s *streamWorkflow) headFitted(from *member, r StreamResponse) {
+	// After an error, failed schedules a retry or the end of the job.
 	if s.source.failed(from, r) {
 		return
 	}
@@ -93,7 +100,7 @@ func (s *streamWorkflow) headFitted(from *member, r StreamResponse) {
 	}
 	// There is no manifest if the head has too few rows. Segment.Last says that a finite job has reached its end,
 	// Rejected counts the messages that could not be decoded, and CaughtUp says that the source has no further rows
-	// now.
+	// now. headFault tells the user why the job keeps waiting.
 	switch head := r.Manifest; {
 	case head == nil && r.Entry.Segment.Last:
 		s.failure = param.Errorf(param.Invalid, "data.train: %s has no rows%s: wait until it has some, "+
@@ -110,7 +117,9 @@ func (s *streamWorkflow) headFitted(from *member, r StreamResponse) {
 	default:
 		s.Origin = r.Origin
 		c.next = time.Time{}
+		// The first model is due one interval after the first row, so the wait for the head counts toward it.
 		s.publish.due = s.now.Add(max(0, s.job.Run.Publish.Interval()-s.now.Sub(c.headSeen)))
+		// The job begins as from a checkpoint that has learned nothing, and stands at the start position.
 		s.restore(streamMark{Progress: streamProgress{streamCursor: streamCursor{Position: *s.Start}}})
 		s.prepare(from, head)
 	}
@@ -157,6 +166,8 @@ func (s *streamWorkflow) prepare(from *member, head *plan.Manifest) {
 	if err := s.job.CheckRequirements(); err != nil {
 		s.fail(param.Errorf(param.Invalid, "run.publish.require: %w", err))
 	}
+	// This coordinator's first era and lowest term fence off whatever earlier coordinators have left on the nodes.
+	// floor is the lowest term that the ranges accept.
 	s.ranges.era = s.era
 	s.ranges.floor = s.workers.minTerm
 }
@@ -174,6 +185,8 @@ func (s *streamWorkflow) probed(from *member, p ProbeStorageResponse) {
 		s.fail(s.errorAt(from.Node, p.Err))
 		return
 	}
+	// The server reaches the checkpoint location, and has written the probe file by which the others verify that they
+	// share it.
 	from.storage = storageVisible
 	b.probeWritten = true
 	s.checkpointsSearched = true
@@ -183,8 +196,11 @@ func (s *streamWorkflow) probed(from *member, p ProbeStorageResponse) {
 	s.publish.versions = p.Versions
 	newest := newestLineage(p)
 	switch {
+	// A new job that has nothing to continue, or must not, begins a lineage of its own.
 	case s.Lineage.IsZero() && (s.Restart || newest.IsZero()):
 		s.Lineage = NextLineage(s.now, newest)
+	// The output has a newer lineage than the job, which may have none yet. The job drops its own state, and must
+	// continue from a checkpoint of that lineage.
 	case newest.After(s.Lineage): // also if the output was rolled back while the job had no coordinator
 		s.StreamState = StreamState{Saved: true}
 	}
@@ -196,6 +212,7 @@ func (s *streamWorkflow) probed(from *member, p ProbeStorageResponse) {
 		s.fail(param.Errorf(param.Corrupt, "the checkpoints in %s are gone, %s", s.job.Public().Run.Checkpoint.To,
 			cannotContinue))
 	default:
+		// There never was a checkpoint, so open goes on to fit the head. The history records where the lineage began.
 		s.history.Start = s.job.Data.Train.Start
 	}
 }
@@ -244,7 +261,10 @@ func (s *streamWorkflow) chooseCheckpointsOf(lineage time.Time,
 
 // resume begins the job at a checkpoint.
 func (s *streamWorkflow) resume(from *member, mark streamMark, head *plan.Manifest) {
-	began := *s.restartJob // keep the checkpoint's training rules, which determine how its parameters are scaled
+	// restartJob is the job as this coordinator got it, before any checkpoint changed it. Run.Rules is the version of
+	// Parley's training behavior. The checkpoint's version is kept, since it determines how the parameters are scaled.
+	// Checkpoints that name none have firstStreamRules.
+	began := *s.restartJob
 	began.Run.Rules = cmp.Or(mark.Rules, firstStreamRules)
 	s.job = &began
 	s.settings = began.Public().StreamSettings()
@@ -257,14 +277,19 @@ func (s *streamWorkflow) resume(from *member, mark streamMark, head *plan.Manife
 		return
 	}
 	if s.Lineage.IsZero() { // this job continues an earlier one, whose rows and events are not its own
+		// Continued counts the rows of the earlier jobs, and up to the round Reported their bad rows are not logged
+		// again.
 		s.Lineage = mark.Lineage
 		s.Continued = mark.Progress.Total.Rows
 		s.Reported = mark.Progress.Round
 	}
+	// restore sets s.learned, the round and the position in the stream, to those of the checkpoint. applyHistory takes
+	// over how the lineage began, and markSaved sets s.Saved.
 	s.restore(mark)
 	s.applyHistory(mark.History)
 	s.markSaved()
 	s.publish.due = s.now
+	// until is the end of the rounds that have been started, so none is running now.
 	s.until = s.learned.Round
 	// An endless job publishes the checkpoint's model at once. A finite one publishes at its end anyway.
 	if s.job.Run.Until == job.UntilNow {

@@ -49,6 +49,7 @@ func (t *trialSearch) step(scores []Score) choice.SearchStep {
 	const mostTrials = 1000 // far more than any search asks for
 	failures := slices.Repeat([]float64{math.Inf(1)}, mostTrials)
 	step := t.searcher.Search(t.initialPlan, slices.Concat(values[:cut], failures))
+	// The made-up failures must not be logged as candidates that were tried.
 	step.Tried = t.searcher.Search(t.initialPlan, values[:cut]).Tried
 	for i := range step.Decisions {
 		if d := &step.Decisions[i]; d.Key == "run.epochs" || d.Key == "model.l2" {
@@ -84,13 +85,15 @@ func (t *trainingWorkflow) searchFrom(scores []Score) (news []Event) {
 		return nil
 	}
 	step := search.step(scores)
-	// run.cut may say that the search ends before the next trial.
+	// run.cut repeats a run that the time limit has cut short. cut is the first trial that it skipped, counted from 1,
+	// or 0. If that trial comes next, the search ends here.
 	if cut, _ := t.job.CutOfFit(); cut == len(scores)+1 && step.Job.Run.Validation != nil {
 		return t.searchFrom(append(slices.Clip(scores), skippedTrial))
 	}
 	t.job = step.Job
 	t.data.plan = t.data.plan.For(step.Job)
-	// The new job may differ in size, so its nodes and its number of ranges are chosen anew.
+	// The new job may differ in size, so its nodes and its number of ranges are chosen anew. originalRanges is
+	// run.ranges from before it was adapted to the servers, and 0 if it has not been adapted.
 	t.planner.originalRanges = 0
 	t.fitToCluster()
 	t.ranges.resize(len(t.data.plan.Ranges))
@@ -101,6 +104,7 @@ func (t *trainingWorkflow) searchFrom(scores []Score) (news []Event) {
 	news = append(news, buffer.Map(step.Decisions, settingEvent)...)
 	search.scores = scores
 	search.logged = len(step.Tried)
+	// chosen lists all settings that were chosen automatically.
 	t.planner.chosen = append(slices.Clip(t.planner.chosen), step.Decisions...)
 	if len(scores) == 0 && !t.inTrial() { // the job needs no trials
 		search.initialPlan = nil
@@ -146,6 +150,8 @@ func (x *planner) asSaved(j *job.Job, refitSkipped bool) *job.Job {
 
 // nextTrial records a trial's score and starts the next run, with new ranges and newly prepared trainers.
 func (t *trainingWorkflow) nextTrial(score Score) {
+	// As in a rollback, all workers get higher terms and the ranges a new era, so that late messages of the last trial
+	// are rejected. What follows forgets that trial's logged epochs, convergence, speed and recovery.
 	t.ranges.newEra(t.workers.restart())
 	t.emit(t.searchFrom(append(slices.Clip(t.trials.scores), score))...)
 	t.units.reset()
@@ -161,7 +167,8 @@ func (t *trainingWorkflow) nextTrial(score Score) {
 	t.recovery.rolledBackFrom = 0
 	for _, x := range t.members {
 		// A trainer that has opened the data (prepared) must do so again for the new job. One that is still at it
-		// (asked) is marked, and is asked again after its response.
+		// (asked) is marked, and is asked again after its response. outdated also has a trainer prepared that the new
+		// job does not need, so that none keeps the earlier job.
 		switch x.trainer {
 		case asked:
 			x.outdated = true

@@ -32,7 +32,8 @@ type workflow interface {
 	rewind()
 	// persist adds the workflow's state for the next coordinator.
 	persist(*PersistentState)
-	// reload takes that state and the stored manifests, and says how the job continues.
+	// reload takes that state and the stored manifests, and says how the job continues: with its workers and ranges
+	// where they are, from the start, or from its checkpoints with a replay of its logged input.
 	reload(PersistentState, jobData) takeoverMode
 
 	// waitsFor says whom the workflow waits for and why, or returns "" if the Machine knows as much.
@@ -44,7 +45,8 @@ type workflow interface {
 }
 
 // idler is implemented by a workflow whose rounds run without the coordinator. While such a job is idle (see
-// Machine.isIdle), the Machine calls only whileIdle, and skips its other, costlier steps.
+// Machine.isIdle), the Machine calls only whileIdle, and skips its other, costlier steps. A job is idle if nothing has
+// happened since its steps last found nothing to do.
 type idler interface{ whileIdle() }
 
 // dataReader is a workflow that has trainers read units of the data before there is a plan.
@@ -61,7 +63,8 @@ type progress struct {
 	target param.Round
 	// pause is an earlier round at which the workers are told to halt, so that the model can be validated, or 0.
 	pause param.Round
-	// scores are the validation scores that later decisions depend on.
+	// scores are the validation scores that later decisions depend on: one for each trial of a hyperparameter search,
+	// or for each epoch under run.stop.
 	scores []Score
 	// learned has the rows learned from so far, and their loss.
 	learned EpochTotals
@@ -91,7 +94,7 @@ type fitState struct {
 	units *workUnitSet
 	// checkpoints schedules the checkpoints.
 	checkpoints *checkpointer
-	// scan runs the phase Scanning.
+	// scan runs the phase Scanning, which users see as profiling.
 	scan *dataScan
 	// placement chooses the nodes for all of that work.
 	placement *Placement

@@ -29,6 +29,7 @@ func (sc *Scanner) DescribeAs(ctx context.Context, like *plan.Manifest) (*Loader
 	switch {
 	case err != nil:
 		return nil, err
+	// Test and Train turn the statistics into the final manifest. Without findings, that of the scan is final.
 	case findings != nil && like != nil:
 		m, err = findings.Test(m, like)
 	case findings != nil:
@@ -53,6 +54,7 @@ func (sc *Scanner) Findings(ctx context.Context, like *plan.Manifest) (*plan.Man
 	} else if scan.NeedsFit() && sc.source.Spec.Split != nil {
 		m, err = sc.findFolds(ctx, m)
 	}
+	// No fit is needed if the features follow from the job alone, or from a trained model.
 	if err != nil || !scan.NeedsFit() {
 		return m, nil, err
 	}
@@ -60,9 +62,10 @@ func (sc *Scanner) Findings(ctx context.Context, like *plan.Manifest) (*plan.Man
 	if err != nil {
 		return m, findings, err
 	}
-	// If some columns turn out to have another type or notation, such as decimal commas, a second pass reads them that
-	// way. m.Read is nil until that is settled. The pass also learns which columns have markers among their numbers or
-	// times, and which labels differ only in case.
+	// read has the type and notation that the rows show for each column, and fits says that the statistics are valid
+	// under them. If not, as with decimal commas, a second pass reads the columns that way. m.Read is nil until that is
+	// settled. That pass is also told which columns have markers, texts such as #DIV/0! among numbers or times that
+	// count as missing values, and which labels differ only in case.
 	if read, fits := findings.Readings(); !fits && m.Read == nil {
 		m.Read = read
 		m.Marked, m.CaseVariants = findings.NextPass()
@@ -87,6 +90,7 @@ func (sc *Scanner) fitAll(ctx context.Context, m *plan.Manifest) (*datastats.Col
 	if err != nil {
 		return nil, err
 	}
+	// SpecFor returns the job's feature settings. For test data it leaves out the ignored columns that are not there.
 	findings, err := datastats.New("", sc.listing.policy.SpecFor(m.Names), m)
 	if err != nil {
 		return nil, err
@@ -121,6 +125,7 @@ func (sc *Scanner) findFolds(ctx context.Context, m *plan.Manifest) (*plan.Manif
 }
 
 // mergeUnits reads a number of units in parallel. It merges their results as they arrive, so that few are in memory.
+// merge must give the same result in any order, as the merging of a fit's statistics does.
 func mergeUnits[T any](ctx context.Context, units int, merge func(T) error,
 	read func(context.Context, plan.Unit) (T, error)) error {
 	var merging sync.Mutex

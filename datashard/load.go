@@ -63,6 +63,8 @@ func (l *Loader) load(ctx context.Context, id param.ShardID, spare *batch.RowBuf
 			len(l.manifest.Shards))
 	}
 	n := int(id) / l.shardsPerBlock // the block of the shard
+	// A block that is just this shard goes straight into the caller's buffer. Larger blocks pass through the memory
+	// cache even with bypassCache, since their other shards would otherwise parse them again.
 	if l.bypassCache && l.shardsPerBlock == 1 && spare != nil {
 		return l.loadBlock(ctx, n, spare, true)
 	}
@@ -99,6 +101,7 @@ func sliceRows(block *batch.CSR, first, rows int) *batch.CSR {
 	if block.Weights != nil {
 		s.Weights = block.Weights[first : first+rows : first+rows]
 	}
+	// An exposure is the amount, such as a duration, over which the label of a row was counted.
 	if block.Exposure != nil {
 		s.Exposure = block.Exposure[first : first+rows : first+rows]
 	}
@@ -125,6 +128,8 @@ func (l *Loader) loadBlock(ctx context.Context, n int, dst *batch.RowBuffer, kee
 	first, rows := rowSpan(l.blockShards(n))
 	quarantined := l.manifest.BadIn(first, rows)
 	if l.diskCache != nil {
+		// The quarantined rows are part of the key, since a job that does not quarantine them would take the empty rows
+		// for valid.
 		block, err := l.diskCache.Get(l.blockCacheKey(quarantined), uint64(n), first, rows, dst)
 		if err == nil && block != nil {
 			return block, nil // cache errors count as misses
@@ -162,6 +167,7 @@ func (l *Loader) parseBlock(ctx context.Context, shards []plan.Shard, fit *fitti
 	r := l.parsers.Get().(*rowParser)
 	defer l.parsers.Put(r)
 	block := dst
+	// If dst has no memory yet, the rows are parsed into the pooled parser's own buffer, and copied to dst at the end.
 	if cap(dst.Columns) == 0 { // copying the rows once is cheaper than growing new slices
 		block = &r.block
 	}
@@ -169,6 +175,7 @@ func (l *Loader) parseBlock(ctx context.Context, shards []plan.Shard, fit *fitti
 	var size int64
 	var all []plan.BadRow
 	first, rows := rowSpan(shards)
+	// The locator fetches the raw bytes of the rows, in runs of consecutive rows of one file.
 	err := l.locator.eachRun(ctx, first, rows, &r.buffer, func(run rowRun) (err error) {
 		size += int64(len(run.data))
 		if size > maxBlockBytes {
@@ -221,6 +228,7 @@ func (l *Loader) ParseAhead(ctx context.Context, shards []plan.Shard, maxBytes i
 	if !l.distributed {
 		cores = max(0, cores-samplingCores)
 	}
+	// Without either cache, the parsed rows would not be kept.
 	if l.checkTransform() != nil || l.diskCache == nil && l.bypassCache {
 		return
 	}

@@ -47,11 +47,13 @@ func (l *Listing) Revision() (r Revision, err error) {
 	source := *l.source
 	source.Fitted = nil
 	r.Exact = l.lake == nil && source.Vocab == "" && source.Labels == ""
-	// The stamp is the hash of these parts: the settings, and the path and version of each file.
+	// The stamp is the hash of these parts: the settings, and the path and version of each file. Generation rises with
+	// each change of Parley that makes the same files give other rows.
 	parts := []any{cachekey.Generation, source}
 	if l.lake != nil { // its files never change, but a new version may delete some of their rows
 		parts = append(parts, l.lake.Version)
 	}
+	// These are l.files, except that a group of text documents is replaced by the files of its documents.
 	files := l.storedFiles()
 	if source.Vocab != "" {
 		files = append(slices.Clip(files), location.File{Path: source.Vocab})

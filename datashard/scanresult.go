@@ -47,20 +47,27 @@ func (s *ScanResult) addColumns(ctx context.Context) error {
 	m.Hashed = s.schema.hashedColumns() > 0
 	m.Columns = max(s.schema.hashedColumns(), s.schema.unpacked.Columns)
 	m.Pixels = s.schema.unpacked.Pixels
-	// The fit needs these to infer the types of the columns.
+	// The fit needs these to infer the types of the columns, unless the job's rules are older than type inference.
+	// Commas says that commas separate the cells, and Kinds has the types that the files declare. Label is the column
+	// whose name suggests that it is the label, if the job names none.
 	if !m.Sparse && s.source.Spec.Rules.Has(compat.TypeInference) && s.source.Fitted == nil {
 		m.Commas = s.schema.Commas()
 		m.Rules = s.source.Spec.Rules
 		m.Kinds = s.schema.allKinds()
 		m.Label = datastats.UsualLabel(s.source.Spec, s.schema.names)
+		// Training files that name their own columns have them recorded in order, including the unused ones.
 		if s.source.Spec.Rules.Has(compat.ColumnsByName) && !s.source.Test && len(s.source.Columns) == 0 {
 			m.TableColumns = s.schema.tableColumns()
 		}
 	}
-	if s.schema.plan != nil && s.schema.plan.Earlier() != nil { // new rows may lack the id 0, and hashing uses the raw ids
+	// A warm start counts the ids from 0 if its earlier model did, even if the new rows lack the id 0. Hashing uses the
+	// raw ids, so hashed rows follow the earlier model in any case.
+	if s.schema.plan != nil && s.schema.plan.Earlier() != nil {
 		m.ZeroBased = s.schema.plan.Earlier().ZeroBased || m.ZeroBased && !m.Hashed
 	}
+	// If the files have names for their classes, the labels 0, 1, … get these.
 	m.NameLabels()
+	// This decides whether a number such as 1.042 has a decimal mark, unless a model or a head has settled that.
 	if err := s.detectLocale(ctx); err != nil {
 		return err
 	}
@@ -75,11 +82,13 @@ func (s *ScanResult) addColumns(ctx context.Context) error {
 		m.ZeroBased = fitted.ZeroBased
 		m.Columns = fitted.Columns
 		s.skipRareZero()
+		// New csv or tsv rows may write numbers and dates in another notation than the training data did.
 		return s.detectNumberFormat(ctx)
 	}
 	if s.NeedsFit() {
 		return nil
 	}
+	// The transform follows from the job alone.
 	return datastats.Unfitted(s.source.Spec, s.schema.plan, m)
 }
 
@@ -91,7 +100,7 @@ const ZeroIDWarning = "feature_id_zero"
 // shifted against those of the training data, and they stay bad.
 func (s *ScanResult) skipRareZero() {
 	m := s.Manifest
-	// Few means up to 2% of the rows, or a single one of ten or more.
+	// Few means up to 2% of the rows, or a single one of ten or more. ZeroRows counts the rows that have the id 0.
 	rare := 50*m.ZeroRows <= m.Rows || m.ZeroRows == 1 && m.Rows >= 10
 	m.SkipsZero = m.ZeroRows > 0 && rare && !m.ZeroBased && !m.Hashed
 	if m.SkipsZero {
@@ -109,9 +118,11 @@ func (s *ScanResult) NeedsFit() bool {
 	if s.source.Fitted != nil {
 		return false
 	}
+	// Vocab is a file with the word of each feature id. Here the data files do not declare their number of columns.
 	if s.source.Vocab != "" && s.schema.unpacked.Columns == 0 { // only the ids can show that the vocabulary is theirs
 		return true
 	}
+	// Quality and Split are data.quality and data.split. The plan needs a fit if some feature depends on the data.
 	if spec.Quality != nil || spec.Split != nil || spec.Earlier != "" || s.schema.plan.NeedsFit() {
 		return true
 	}
@@ -126,13 +137,14 @@ func (s *ScanResult) NeedsFit() bool {
 	return spec.Label == nil || spec.Label.Above == nil && spec.Label.Map == nil // to find the classes
 }
 
-// plainLabels reports whether the scan shows that the labels of sparse rows need no recoding: they are unscaled, lie
-// within ±1024, and span at least 1, so that float32 represents them well.
+// plainLabels reports whether the scan shows that the labels of sparse rows need no recoding: the rows are unscaled,
+// and the labels lie within ±1024 and span at least 1, so that float32 represents them well.
 func (s *ScanResult) plainLabels() bool {
 	m := s.Manifest
 	const largest = 1 << 10
 	spec := s.source.Spec
 	n := len(m.Labels)
+	// Scale is the factor for the values of sparse rows, where 0 stands for 1.
 	if !s.schema.format.Sparse || spec.Scale != 0 && spec.Scale != 1 || n < 2 {
 		return false
 	}
@@ -146,9 +158,11 @@ func (s *ScanResult) plainLabels() bool {
 func (s *ScanResult) GuessTimes(ctx context.Context) {
 	const leastRows = 1 << 13 // a second pass over fewer rows takes only milliseconds
 	m := s.Manifest
+	// Automatic says that the job does not list its features, so that each column without another purpose is one.
 	if m.Rows < leastRows || m.Sparse || !s.NeedsFit() || !s.source.Spec.Automatic() || s.source.Spec.Earlier != "" {
 		return
 	}
+	// want has the indexes of the columns that the job reads.
 	want := s.schema.plan.Want()
 	firstRow := []plan.Shard{{Rows: 1}}
 	// After an error there is no guess, and the fit reports the error.

@@ -23,6 +23,7 @@ import (
 // except the data files that the source excludes.
 func ListUpload(ctx context.Context, s Source) (u job.Upload, files []string, err error) {
 	u.Path = s.Path
+	// folder is nil unless the path is a Delta or Iceberg table.
 	folder, err := laketable.At(ctx, s.Path, new(objectstore.Access))
 	if err != nil {
 		return u, nil, err
@@ -44,10 +45,13 @@ func ListUpload(ctx context.Context, s Source) (u job.Upload, files []string, er
 		return u, nil, err
 	}
 	u.Format = l.source.Format
+	// These warn of files and subdirectories that the listing has skipped. The nodes never see those, so they could not
+	// warn of them.
 	for _, w := range l.skipped {
 		w.Message = strings.ToValidUTF8(w.Message, "\uFFFD") // it becomes a part of the job
 		u.Warnings = append(u.Warnings, w)
 	}
+	// storedFiles is l.files, except that a group of text documents is replaced by the files of its documents.
 	for _, f := range l.storedFiles() {
 		files = append(files, f.Path)
 		// A libsvm file may have the sizes of its ranking groups in a second file.
@@ -61,6 +65,7 @@ func ListUpload(ctx context.Context, s Source) (u job.Upload, files []string, er
 // excludedFiles returns the cleaned paths of the data files of a table that a source does not read, because of its
 // condition or its last partitions.
 func excludedFiles(ctx context.Context, s Source) map[string]bool {
+	// Nothing selects among the partitions, so all data files are read.
 	if s.Partitions() == nil {
 		return nil
 	}

@@ -35,7 +35,8 @@ type denseParameters struct {
 	sole   *Push     // the only contribution so far, which stands in for change; or nil
 	copied bool      // finite has already copied the contribution that add gets next to change
 
-	// The rule needs to know how many contributions touched each key.
+	// The rule needs to know how many contributions touched each key. With local steps it divides their sum by that
+	// number to get the mean change, and some rules skip the keys that none touched.
 	fullCount  uint32   // the number of full contributions that touched does not include yet
 	hasPartial bool     // touched counts the round's contributions column by column
 	touched    []uint32 // by column, the number of contributions; without hasPartial it is that of an earlier round
@@ -65,6 +66,8 @@ func (t *denseParameters) finite(p *Push) bool {
 	if !t.empty || len(p.Offsets) != t.columns() {
 		return linalg.Finite(p.Change)
 	}
+	// IsSum says that all values are finite and none is -0. BeginSum sets change to 0 plus the contribution, and
+	// reports whether that is finite. Either way the sum has the same bits as one that began with zeros.
 	if linalg.IsSum(p.Change) {
 		t.sole = p
 		return true
@@ -93,7 +96,8 @@ func (t *denseParameters) sums() []float32 {
 	return t.change
 }
 
-// add adds a contribution to the round's sum, and releases it unless it is kept as the sole one.
+// add adds a contribution to the round's sum, and releases it unless it is kept as the sole one. To release a
+// contribution is to give its memory back to the driver.
 func (t *denseParameters) add(p *Push) {
 	t.touch(p.Offsets)
 	switch {
@@ -165,6 +169,7 @@ func (t *denseParameters) apply(round optim.RoundInfo, penalized int) {
 		t.previous, t.readers[1] = make([]float32, len(t.previous)), newReaderCount()
 	}
 	round.Factors = t.factors
+	// Combine reads the current version and the sum, and writes the next version to its first argument.
 	t.rule.Combine(t.previous, t.state, t.sums(), t.counts, round, penalized)
 	t.releaseSole()
 	t.previous, t.state = t.state, t.previous
@@ -201,6 +206,7 @@ func (t *denseParameters) sum() (s PartialSum) {
 	s.Offsets = s.Offsets[:n]
 	s.Counts = s.Counts[:n]
 	values := n * t.width * t.rule.Pushed()
+	// The spare capacity is for the counts, which the update for a replica appends to the values.
 	s.Values = make([]float32, values, values+n)
 	t.gather(s.Values, t.sums(), s.Offsets)
 	return s
@@ -237,6 +243,7 @@ func (t *denseParameters) resume(sum *PartialSum, undo *UndoRecord) {
 		t.touched[o] = sum.Counts[i]
 	}
 	if undo != nil {
+		// The record may list only some columns. The others were the same in the previous version.
 		copy(t.previous, t.state)
 		t.scatter(t.previous, undo.columns(t.columns()), undo.Values)
 	}

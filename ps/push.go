@@ -51,9 +51,13 @@ func (r *Range) Push(p Push) (answers []PullResponse, err error) {
 // a replica, it also records the update that has made the version.
 func (r *Range) accept(p *Push) (advanced bool) {
 	if r.async != nil {
+		// r.updates is the log of updates for the replica, and is enabled only if there is one. Applying a contribution
+		// releases its memory, so the log takes a copy first.
 		r.updates.recordCopy(p)
 		return r.applyAsync(p)
 	}
+	// round.accept adds a contribution, or holds it until those of the workers before it have come. It reports whether
+	// the round is complete.
 	if r.spec.isRelay(p.Round) {
 		r.round.addTotal(p) // worker 0's contribution is the only one
 	} else if !r.round.accept(p) {
@@ -67,12 +71,15 @@ func (r *Range) accept(p *Push) (advanced bool) {
 		r.round.lastSum = Push{}
 		r.apply()
 	default:
+		// applyAsUpdate applies the round, and returns a copy of its sum for the replica.
 		r.updates.record(r.applyAsUpdate())
 	}
 	return true
 }
 
-// isTeam reports whether the workers of a contribution form a team that the sum over the workers can take.
+// isTeam reports whether the workers of a contribution form a team that the sum over the workers can take. Rounding
+// must not depend on who sums what, so a team is a subtree of a fixed binary tree over the workers. If the method's
+// sums are exact in any order, Takes accepts any run of workers.
 func (r *Range) isTeam(p *Push) bool {
 	if r.round != nil && r.round.teams != nil {
 		return r.round.teams.Takes(p.team())
@@ -81,7 +88,8 @@ func (r *Range) isTeam(p *Push) bool {
 }
 
 // admitTeam checks the term of each worker of a contribution (workerTable.admit). It returns the rejections of the held
-// pulls that newer terms have fenced.
+// pulls that newer terms have fenced. p.Others has the terms of the workers after p.Worker, and is empty unless it is a
+// team. A newer term acts as a fence, since the push may have overtaken the coordinator's order to fence.
 func (r *Range) admitTeam(p *Push) (refused []PullResponse, err error) {
 	if len(p.Others) > 0 && (r.round == nil || r.round.teams == nil || !r.isTeam(p)) {
 		return nil, r.spec.errorf(param.Invalid, "%d workers starting at worker %d cannot contribute as a team",
@@ -123,6 +131,7 @@ func (r *Range) check(p *Push) error {
 		return err
 	}
 	values := p.Change
+	// Only a full-batch method has such a state, which knows the layout of its own contributions.
 	if state := stateOf(r.parameters); state != nil {
 		if !state.Accepts(p) || p.Rows < 0 {
 			return r.spec.errorf(param.Invalid,
@@ -134,6 +143,7 @@ func (r *Range) check(p *Push) error {
 	} else if err := r.spec.checkValues(p); err != nil {
 		return err
 	}
+	// Checked says that the same list of offsets has been validated with an earlier request.
 	if !p.Checked {
 		if err := r.spec.checkOffsets(p.Worker, p.Offsets); err != nil {
 			return err
@@ -177,11 +187,14 @@ func (r *Range) checkRound(p *Push) error {
 // current one readable as the previous version, and resets the collector.
 func (r *Range) apply() {
 	round := r.round.roundInfo()
+	// The update rule gets the number of earlier updates (Number), the position in the run (Turn), and the rows so far
+	// (Seen). The first two differ only in SSP and ASP, where each contribution is an update.
 	round.Number = r.applied
 	round.Turn = r.applied
 	round.Seen = r.total.Rows + r.round.tally.Rows
 	// A full-batch method's progress before and after the round tells whether its step was accepted, for display.
 	before := r.progress.current(r.solver(), r.round.tally.Rows)
+	// penalized is the number of leading keys of the range that are regularized.
 	r.round.parameters.apply(round, r.spec.penalized())
 	r.round.hasPrevious = true
 	r.applied++
@@ -202,6 +215,7 @@ func (t *LossTally) add(x LossTally) {
 func (r *Range) advance() {
 	r.version++
 	if r.spec.endsEpoch(r.version) {
+		// r.total is cumulative, so the tally of one epoch is the difference of two entries.
 		r.tallies = append(r.tallies, r.total)
 	}
 }

@@ -58,6 +58,7 @@ type SparseMethod struct{}
 // Bytes implements FullBatch. A new range holds no parameters yet.
 func (SparseMethod) Bytes(Spec) int64 { return 0 }
 
+// sparse marks the method as one whose ranges store only the keys in use, and may therefore span more keys.
 func (SparseMethod) sparse() {}
 
 // solverState implements SparseState for a SparseSolver. A key that occurs in no row stays zero in all slots. So,
@@ -96,6 +97,8 @@ func NewSparseState(spec Spec, solver SparseSolver, allKeys bool) SparseState {
 
 // allocate creates a zero state for some keys of the span, or for all if keys is nil.
 func (t *solverState) allocate(keys []uint32) {
+	// activate sets t.keys, t.n and t.penalized, the number of leading stored keys that are regularized. It also clears
+	// extensible, and makes t.keys nil if they are the whole span.
 	t.activate(keys)
 	t.state = make([]float32, t.n*t.method.Slots())
 	t.previous = make([]float32, t.n*t.method.Pulled())
@@ -111,6 +114,7 @@ func (t *solverState) allocate(keys []uint32) {
 // admit fixes the set of stored keys: those pushed in the first round, and those that have warm-start weights.
 func (t *solverState) admit(offsets []uint32) {
 	if t.allKeys {
+		// expandToSpan gives the weights so far a 0 for each key that is not stored.
 		t.start(nil, t.expandToSpan(t.state[:t.n]))
 		return
 	}
@@ -119,6 +123,7 @@ func (t *solverState) admit(offsets []uint32) {
 		return
 	}
 	weights := t.state[:t.n]
+	// places[0] has the place of each former key in the union.
 	keys, places := UnionKeys(t.keys, offsets)
 	t.allocate(keys)
 	// The warm-start weights move to their places in the larger set, as both the trial point and the model.
@@ -138,6 +143,7 @@ func (t *solverState) Apply(p *Push) {
 			t.admit(p.Offsets)
 		}
 		copy(t.previous, t.state) // workers pull parameters only for passes, so other rounds need no undo copy
+		// The solver needs sums for all stored keys, so those that no worker has listed get zeros.
 		sums = t.expand(sums, p.Offsets, perKey)
 	}
 	t.solver.Step(p.Round, sums, scalars)
@@ -170,10 +176,12 @@ func (t *solverState) start(keys []uint32, w []float32) {
 	t.allocate(keys)
 	copy(t.state, w)
 	copy(t.state[t.n:], w)
+	// Unless all keys are stored already, the first pass may add those that the rows use.
 	t.extensible = t.keys != nil
 	t.attachments[0] = t.solver.Attachment(0)
 }
 
+// Stored returns the offsets of the stored keys, or nil if all are stored.
 func (t *solverState) Stored() []uint32 { return t.keys }
 
 // ReadWeights copies the model's weights at ascending offsets to dst. It skips the keys that are not stored.
@@ -181,6 +189,7 @@ func (t *solverState) ReadWeights(dst []float32, offsets []uint32) {
 	weights := t.state[t.n : 2*t.n]
 	at := 0
 	for i, o := range offsets {
+		// seek returns the first place from at on whose offset is at least o.
 		at = t.seek(at, o)
 		if at < t.n && t.offset(at) == int(o) {
 			dst[i] = weights[at]
@@ -218,7 +227,8 @@ func (t *solverState) Load(s *Snapshot) error {
 	return nil
 }
 
-// Undo returns the pulled slots and the attachment of the previous version.
+// Undo returns the pulled slots and the attachment of the previous version. A range that moves or gets a replica passes
+// them on, so that pulls of that version can still be answered.
 func (t *solverState) Undo() []float32 { return slices.Concat(t.previous, t.attachments[1]) }
 
 // LoadUndo implements State. An attachment consists of float64s, so it has an even number of words.

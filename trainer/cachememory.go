@@ -36,6 +36,7 @@ func (h *Host) HostedRows() int64 {
 // PinMemory reserves size bytes for as long as owner is reachable, and reports whether it could. It does so only if
 // headroom more bytes would fit too. limit is the result of Host.MemoryLimit.
 func PinMemory[T any](owner *T, size int, headroom, limit int64) bool {
+	// The headroom is pinned only to test that it fits, and is given back at once.
 	if !rowstore.Process.Pin(int64(size)+headroom, limit) {
 		return false
 	}

@@ -33,11 +33,14 @@ func (w *DenseWorkers) Keys(round param.Round) *ColumnPartition {
 // EachShard is a pass over a worker's rows. It calls add with each shard, and with the filter for its training rows.
 func (w *DenseWorkers) EachShard(a Assignment, add func(rows *batch.CSR, trains func(i int) bool)) error {
 	var spare batch.RowBuffer
+	// Pass lists the worker's shards, which are the same in every pass.
 	for _, id := range w.Plan.Pass(a.Worker()) {
 		rows, err := a.Load(id, &spare)
 		if err != nil {
 			return err
 		}
+		// Compute tells the host that the worker is computing, so that a long call is not taken for a stall. Members
+		// returns the filter, which rejects the rows that are held out.
 		a.Compute(func() { add(rows, w.Plan.Members(plan.SetTrain, rows.FirstRow, rows.Folds)) })
 	}
 	return nil

@@ -11,9 +11,10 @@ import (
 )
 
 // This file has the pass of optimizerWorkers for Newton's method with a damped exact Hessian. The optimizer runs on the
-// servers, and Contribute calls hessianPass to sum the gradient and the Hessian over one worker's rows. Damping gives
-// some curvature to rows that have almost none, so that a step does not throw them far across the corner of the loss.
-// It changes the steps, but not the optimum.
+// servers, and Contribute calls hessianPass to sum the gradient and the Hessian over one worker's rows. A row's margin
+// is its raw score. The corner of a loss is the range of margins where it bends, and away from which it is almost
+// straight. Damping gives some curvature to rows that have almost none, so that a step does not throw them far across
+// the corner. It changes the steps, but not the optimum. The optimizer sends its amount, p.damping, with each request.
 //
 // The optimizer's request, p.task, is either param.Hessian, for one model, or param.FoldHessians, for the models of
 // p.task.Folds() cross-validation folds at once. p.state has the pulled values, as vectors of d floats that are called
@@ -70,6 +71,7 @@ func (p *optimizerWorkers) hessianPass(a Assignment) (*Contribution, error) {
 		m.point = slices.Clone(p.state[:d])
 		m.gradient = own[:d]
 		m.hessian = own[d:][:d*d]
+		// Plan.Width is the number of the model's outputs, and so of parameters for each column.
 		m.gram = gram.New(m.hessian, d, p.Plan.Width)
 		if p.task.Folds() > 0 {
 			// A fold's model is pulled as its difference from slot 0.
@@ -87,7 +89,8 @@ func (p *optimizerWorkers) hessianPass(a Assignment) (*Contribution, error) {
 		if m.heldOut != nil {
 			// gram fills only the upper triangle. Without folds, p.finish completes the matrix.
 			mirror(m.hessian, d)
-			// If only the held-out gradient overflows, report a huge validation loss but keep the training sums.
+			// If only the held-out gradient overflows, report a huge validation loss but keep the training sums. The
+			// negated comparison also catches NaN. Both limits leave room for the sum over all workers.
 			if !(linalg.Dot(m.heldOut, m.heldOut) < maxGradientNorm) {
 				clear(m.heldOut)
 				m.heldOutLoss = OverflowLoss
@@ -126,6 +129,7 @@ func (p *optimizerWorkers) addHessians(models []hessianSums, data *batch.CSR) (r
 		m.weight += weightOf(data.Weights, n, keep)
 		if m.heldOut != nil {
 			keep = func(i int) bool { return folds[i] == fold }
+			// The held-out rows need only their loss and gradient, and no second derivatives.
 			n, loss = model.Accumulate(data, keep, m.point, m.heldOut, nil, nil)
 			m.heldOutLoss += loss
 			m.heldOutWeight += weightOf(data.Weights, n, keep)

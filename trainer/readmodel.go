@@ -73,8 +73,10 @@ const partKeys = 1 << 22
 // differs between trainers, so that they begin with different ranges.
 func (r *modelReader) readModel(ctx context.Context, perShard bool, reader int) (e evaluationModel, err error) {
 	p := r.config.Plan
+	// Evaluator is set if another model than the one that trains computes the metrics.
 	e.Model = cmp.Or(r.config.Evaluator, r.config.Model)
 	if p.Scaling != nil {
+		// Training has seen standardized rows. Kept has the centers that are too large to fold into the biases.
 		e.conversion = p.Scaling.ToRaw()
 		e.centers = scaling.Centering(p.Scaling.Kept)
 	}
@@ -94,6 +96,7 @@ func (r *modelReader) readModel(ctx context.Context, perShard bool, reader int) 
 	}
 	e.corrected = sync.OnceValue(func() []float32 {
 		weights := e.weights
+		// This is the shift of the biases for data.negative_rate, and 0 without downsampling.
 		correction := plan.Correction(p.Job)
 		if correction != 0 {
 			weights = slices.Clone(weights)
@@ -104,13 +107,16 @@ func (r *modelReader) readModel(ctx context.Context, perShard bool, reader int) 
 	return e, nil
 }
 
-// evaluationBytes returns the least memory with which the model can be evaluated.
+// evaluationBytes returns the least memory with which the model can be evaluated. readKeyBytes is the memory for
+// reading one parameter, which is both in a response and in the joined result. PartsOnWorkers marks a kind such as als,
+// whose workers hold parts of the model, and User a user's own model.
 func (r *modelReader) evaluationBytes() int64 {
 	switch {
 	case r.config.Plan.Job.Model.About().PartsOnWorkers: // a few copies of one range, since the rest can be on disk
 		return 2 * readKeyBytes * int64(r.config.Plan.Ranges[0].Len())
 	case r.config.User != nil: // it reads one batch at a time
 		return readKeyBytes * int64(r.config.Plan.BatchKeys())
+	// A topic model is read whole if it fits, and otherwise in batches of columns.
 	case r.inParts():
 		return min(r.wholeModelBytes(), r.topicBatchBytes())
 	case r.readsPerShard():
@@ -135,6 +141,8 @@ func (r *modelReader) readWeights(ctx context.Context, e *evaluationModel, reade
 	if e.weights, err = r.config.ReadWeights(ctx, reader); err != nil {
 		return err
 	}
+	// The model may be its own Finisher, as that of lda is. Otherwise the Config may have one, as for an additive
+	// model.
 	own, _ := r.config.Model.(Finisher)
 	if f := cmp.Or(own, r.config.Finisher); f != nil {
 		FinishAll(f, e.weights, r.config.Plan.Layout.Tail)
@@ -316,6 +324,7 @@ func (r *modelReader) withWeights(ctx context.Context, model evaluationModel, se
 			return err
 		}
 		if set == plan.SetTest {
+			// Test rows are not downsampled, so they need the corrected biases.
 			plan.Correct(weights, p.Layout, plan.Correction(p.Job))
 		}
 		use(part, weights)

@@ -45,11 +45,13 @@ func isPartFile(name string) bool {
 // GetDictionary gives a trainer a piece of a part of a job's dictionaries. The request names the part by its hash, and
 // must have the job's secret. The piece begins at the request's offset From.
 func (s *Server) GetDictionary(ctx context.Context, m *parleyv1.GetRowsRequest) (_ *parleyv1.GetRowsReply, err error) {
+	// A new leader must first have loaded its jobs.
 	s.awaitRecovery(ctx)
 	id := param.JobID(m.GetJob())
 	want := m.GetDictionary()
 	var parts []*dictionary.Part
 	if packed := s.currentManifests(id, m.GetPass()); packed != nil {
+		// catch returns a panic as an error, so that it does not end the coordinator.
 		err = s.catch(id, func() { parts = packed.parts() })
 	}
 	if err != nil {
@@ -72,13 +74,16 @@ func (s *Server) currentManifests(id param.JobID, pass string) *packedManifests 
 	switch {
 	case r == nil || r.over || r.pass != pass:
 		return nil
-	case r.packed == nil: // the orders came from an earlier coordinator
+	// This coordinator has packed none yet, so the trainer has its orders from an earlier one. packedForTraining takes
+	// the manifests that the job trains with from its machine.
+	case r.packed == nil:
 		return r.packedForTraining()
 	}
 	return r.packed
 }
 
-// commitParts persists parts. Each is a change of its own, so that Raft's log entries stay small.
+// commitParts persists parts. Each is a change of its own, so that Raft's log entries stay small. commit appends an
+// entry to the Raft log, and is unused without a Raft group.
 func (st *jobStore) commitParts(id param.JobID, parts []*dictionary.Part, commit CommitFunc) error {
 	defer runtime.KeepAlive(parts) // their bytes may be a mapping, which lasts only while they are reachable
 	for _, p := range parts {

@@ -46,6 +46,7 @@ func (t *jobTable) add(r *jobRecord) {
 	if r.active() {
 		t.active = append(t.active, r)
 	}
+	// This updates t.started, in case the job has started already.
 	t.noteStart(r)
 }
 
@@ -62,6 +63,7 @@ func (t *jobTable) has(r *jobRecord) bool { return t.byID[r.id] == r }
 // active reports whether there is anything to do for a job: it is not over, or its results are to be delivered. A
 // delivery with a claim file is retried until it succeeds, even when it no longer counts as pending.
 func (r *jobRecord) active() bool {
+	// A delivery is pending until its first attempt has ended, and after a success until its claim file is removed.
 	return !r.over || r.delivery.pending() || r.delivery != nil && r.delivery.File != "" && !r.delivery.Done
 }
 
@@ -75,9 +77,10 @@ func (t *jobTable) retire() {
 // do. So their outputs are the same only if the nodes see both, which they do not if they have had to hold the
 // checkpoints or the results.
 func (r *jobRecord) sharesOutput(owner string, j *job.Job) bool {
-	// The nodes see a URL, and the output of a stream job, to which they write. Otherwise they must hold neither
-	// checkpoints nor results for the job. If its inputs were uploaded, that proves something only if it has
-	// checkpoints.
+	// nodesSee reports whether the nodes are known to reach the output of a job. They reach a URL, and the output of a
+	// stream job, to which they write. Any other output is out of their reach if they had to hold its checkpoints or
+	// results. That they hold neither proves nothing for a job without checkpoints (an Interval of 0) whose inputs had
+	// to be uploaded.
 	nodesSee := func(j *job.Job) bool {
 		return strings.Contains(j.Output, "://") || j.IsStream() ||
 			j.Uploads.Checkpoints+j.Uploads.Results == "" && (j.Uploads.Inputs == nil || j.Run.Checkpoint.Interval() > 0)
@@ -118,6 +121,7 @@ func (t *jobTable) orphanOf(r *parleyv1.SubmitRequest, owner string, j *job.Job)
 // stream or publishes versions, or if the new one would resume the other while that still runs. It also rejects a
 // scoring job that asks for what only training has.
 func (t *jobTable) checkResume(r *parleyv1.SubmitRequest, owner string, j *job.Job) error {
+	// CheckTrains returns an error for a scoring job, which has no checkpoints to resume and no model to deliver.
 	if err := j.CheckTrains(); err != nil && (r.GetResume() || r.GetClaim() != nil) {
 		return err
 	}
@@ -135,6 +139,7 @@ func (t *jobTable) checkResume(r *parleyv1.SubmitRequest, owner string, j *job.J
 				"run.publish cannot share its output: wait for it with parley wait %[1]s, or stop it with "+
 				"parley job stop %[1]s", other.id, other.machine.Phase())
 		}
+		// With the same name and checkpoint location, it is the other job that would be resumed.
 		if o := other.job; r.GetResume() && o.Name == j.Name && o.Run.Checkpoint.To == j.Run.Checkpoint.To {
 			return param.Errorf(param.Invalid, "job %s has this output and has not ended (%s), so there is "+
 				"nothing to resume: parley wait %[1]s waits for it, and parley job fetch %[1]s DIR then copies "+
@@ -187,6 +192,8 @@ func (t *jobTable) restoreHidden(j *job.Job, resume bool, by *pki.Caller) (*job.
 	if missing == nil && (!resume || j.Publishes()) { // a job that publishes has resume set on every run
 		return j, nil
 	}
+	// AsWritten removes what the command has added to the job file, such as uploads, and Canonical gives equal bytes
+	// for equal jobs. A caller may change its own jobs, and an admin all jobs.
 	spec := j.AsWritten().Canonical()
 	for _, r := range slices.Backward(t.all) {
 		if r.mayChange(by) && r.job.Output == j.Output && bytes.Equal(r.job.Public().Canonical(), spec) {

@@ -86,9 +86,11 @@ func (s *Server) Session(stream parleyv1.Control_SessionServer) error {
 	if err := s.checkHello(hello, pki.CallerOf(stream.Context())); err != nil {
 		return err
 	}
+	// A new leader must first have loaded its jobs.
 	s.awaitRecovery(stream.Context())
 	ctx, cancel := context.WithCancelCause(stream.Context())
 	defer cancel(nil)
+	// The error is Invalid for a node that is incompatible with the cluster.
 	x, err := s.members.open(hello, cancel)
 	if param.KindOf(err) == param.Invalid {
 		clock.Sleep(ctx, rejectionDelay) // old builds ask again at once
@@ -132,6 +134,8 @@ func (s *Server) checkHello(hello *parleyv1.Hello, by *pki.Caller) error {
 		return param.Errorf(param.Invalid, "a hello without a name and an address")
 	}
 	if by != nil {
+		// The certificate must be valid for the address (Bind) and the roles that the node claims. The name of a node
+		// begins with its address, so the next check keeps it from taking the name of another.
 		if err := by.Is(hello.GetBind(), hello.GetRoles()); err != nil {
 			s.config.Logger.Warn("rejected a node whose certificate does not match its identity",
 				"member", hello.GetNode(), "error", err)
@@ -193,7 +197,8 @@ func (r *jobRecord) announceNodes(now time.Time, nodes []*session) {
 		r.machine.Step(now, rest[0].member.Node, rest[0].inventory[r.id])
 	}
 	for _, x := range rest {
-		// The takeover has just ended without this node, so its state of the job is stale.
+		// The takeover has just ended without this node, so its state of the job is stale. Any says that it has such
+		// state.
 		if x.inventory[r.id].Any {
 			x.disown(string(r.id))
 		}

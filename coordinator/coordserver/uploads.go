@@ -20,6 +20,8 @@ import (
 // checkpoints from which ended jobs can be resumed. It fails unless this coordinator is the leader, since another one
 // has no jobs, and its empty list would let everything be evicted.
 func (s *Server) UploadsInUse(ctx context.Context, _ *parleyv1.UploadsInUseRequest) (*parleyv1.UploadsInUseReply, error) {
+	// A new leader must first have loaded its jobs. If that wait is cancelled, the list may be incomplete, so the
+	// context's error is returned with it. lead.check returns an error on a coordinator that is not the leader.
 	s.awaitRecovery(ctx)
 	s.mu.Lock()
 	defer s.mu.Unlock()

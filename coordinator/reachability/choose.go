@@ -68,6 +68,7 @@ func (t *Table) choose() map[param.NodeID][]Link {
 func (t *Table) edges() ([]edge, map[param.NodeID]blame) {
 	var edges []edge
 	blames := map[param.NodeID]blame{}
+	// by.node has dialed and failed, and to is the node that it cannot reach.
 	for by, links := range t.links {
 		for to, link := range links {
 			blames[by.node] = blame{all: blames[by.node].all + 1, incoming: blames[by.node].incoming}

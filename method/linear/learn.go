@@ -16,6 +16,7 @@ import (
 // state. Otherwise it contributes the sum of the rows' gradients. Either way the contribution overwrites state. The
 // loss is the sum over the rows, and is progressive: each row's is measured before its own step.
 func (m *Model) Learn(b *batch.Block, state []float32) (contribution []float32, loss float64) {
+	// pulled is the number of floats of state for each column: its weight, and any accumulators.
 	pulled := 1
 	if m.step != nil {
 		pulled = m.step.Pulled()
@@ -38,6 +39,7 @@ func (m *Model) Learn(b *batch.Block, state []float32) (contribution []float32, 
 	*before = append((*before)[:0], state...)
 	if m.step != nil {
 		loss = m.takeSteps(b, state)
+		// This subtracts the pulled state, which leaves the change.
 		linalg.SubFrom(state, *before)
 	} else {
 		clear(state)
@@ -78,11 +80,15 @@ func row(b *batch.Block, i int) (index []uint32, values []float32) {
 }
 
 // rowLoss returns the loss of row i at a margin, and its derivative, both multiplied by the row's weight. Block.Margin
-// first adds the logarithm of the row's exposure, if it has one, and clips the result to the block's bounds.
+// first adds the logarithm of the row's exposure, if it has one, and clips the result to the block's bounds. The
+// exposure is the amount, such as a duration, over which a count was observed. Only streams have bounds, which keep the
+// loss under a log link from growing exponentially with a feature.
 func (m *Model) rowLoss(b *batch.Block, i int, margin float64) (loss float64, gradient float32) {
 	loss, g := m.loss.Gradient(b.Margin(i, margin), b.Labels[i])
 	if b.Weights != nil {
 		w := float64(b.Weights[i])
+		// The conversions keep Go from fusing a product with a later sum, whose bits would then depend on the
+		// processor.
 		loss = float64(loss * w)
 		g = float64(g * w)
 	}

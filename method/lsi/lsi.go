@@ -4,8 +4,8 @@
 // onto the topics.
 //
 // The weights of a model are V, with the K topics of each term next to each other. After the last term come the K
-// singular values and the K residuals. In topic space, a document x is the vector Vᵀ·x. If x is a row of A, this is its
-// row of U·Σ.
+// singular values and the K residuals, which say how far each topic is from convergence. In topic space, a document x
+// is the vector Vᵀ·x. If x is a row of A, this is its row of U·Σ.
 //
 // With model.center the model is a principal component analysis. Each term's mean μ then follows its K topics, and the
 // vector is computed as Vᵀ·x - Vᵀ·μ, so that x stays sparse.
@@ -70,6 +70,7 @@ type centering struct {
 // add takes the parameters of the next columns.
 func (c *centering) add(columns []float32) {
 	for column := range slices.Chunk(columns, len(c.sums)) {
+		// The mean is the last of a column's K+1 parameters, so the last sum becomes ‖μ‖².
 		mean := column[len(column)-1]
 		for i, v := range column {
 			c.sums[i] += float64(float64(v) * float64(mean))
@@ -128,6 +129,7 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float
 				length = center.distance(rows, i, m.summed != nil)
 			}
 		}
+		// The ratio of the two squared norms is the share of the row that the topics explain.
 		into.AddProjected(length, linalg.Dot(y[:k], y[:k]), batch.Weight(rows.Weights, i))
 	}
 }
@@ -151,6 +153,7 @@ func (c *centering) distance(rows *batch.CSR, i int, renumbered bool) (sum float
 		}
 		sum += float64(d * d)
 	}
+	// The values that are left are in unknown columns, which have no mean.
 	return sum + linalg.SumSquares(rows.Values[next:end])
 }
 
@@ -176,6 +179,7 @@ func (m *Model) transform(y []float64, rows *batch.CSR, i int, weights []float32
 	index, values, unknown := rows.Known(i, len(weights)/m.stride-2)
 	clear(y)
 	linalg.PrefetchRows(weights, index, m.stride)
+	// This adds each value times its column's row of the weights. In a centered model, y[K] thus becomes μᵀ·x.
 	linalg.AddRows(y, index, values, weights)
 	if center != nil {
 		for j, x := range center.sums {

@@ -25,10 +25,13 @@ func (adam) Slots() int { return 3 }
 // change has the summed gradients, touched[i] is the number of workers that pushed one for parameter i, and the first
 // penalized parameters are regularized. The embedded rule's update applies the schedule, weight decay and clipping,
 // and calls the kernel for spans s of parameters. s.mean turns their sums into g, which includes the gradient of the
-// L2 penalty. round.Number counts from 0, so t is one more.
+// L2 penalty. round.Number counts the earlier updates, so t is one more. With ssp or asp, each contribution is an
+// update.
 func (r adam) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	n := len(touched)
 	r.update(dst, src, change, round, penalized, func(s keySpan) {
+		// The kernel writes w, m and v to its first argument, and reads them from its second. It reads w from s.weights
+		// and not from src, because those have had their weight decay.
 		linalg.Adam(s.threeSlots(dst, dst, n), s.threeSlots(s.weights, src, n), s.sums, touched[s.lo:s.hi],
 			linalg.NewAdamStep(s.mean, s.rate, r.beta1, r.beta2, r.epsilon, round.Number+1))
 	})

@@ -55,6 +55,7 @@ func (g gradientRule) update(dst, src, change []float32, round RoundInfo, penali
 		return
 	}
 	n := len(change)
+	// round.Number is the number of updates before this one.
 	rate := g.rate * g.schedule.At(round.Number)
 	weights := src[:n]
 	if g.decay > 0 {
@@ -68,6 +69,7 @@ func (g gradientRule) update(dst, src, change []float32, round RoundInfo, penali
 		all.run(kernel)
 		return
 	}
+	// The keys without a penalty go first, while mean.L2 is still 0.
 	all.part(penalized, n).run(kernel)
 	if len(round.Factors) > 0 {
 		kernel = g.withPenalty(kernel, round.Factors)
@@ -98,6 +100,8 @@ func (g gradientRule) withPenalty(kernel func(keySpan), factors PenaltyFactors) 
 				gradients[i] = float32(s.sums[i]*scale) + float32(l2*s.weights[lo+i])
 			}
 			s.sums = gradients[:len(s.sums)]
+			// These gradients are complete, so the kernel must neither scale them nor add the penalty. All has it
+			// update even the keys that no worker touched, since these have the gradient of the penalty.
 			s.mean = linalg.GradientScale{Scale: 1, All: true}
 			kernel(s)
 		}

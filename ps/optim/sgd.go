@@ -48,9 +48,14 @@ func (r sgd) StepFactors(state []float32, n int, index []uint32, values, sums []
 
 // Combine moves each weight by the mean change of the workers that touched it, and then shrinks the regularized ones.
 //
-// The shrinking is an implicit step on the L2 penalty, which divides a weight by 1 + Steps·p.rate·f²·p.shares[m].
-// Steps is the mean rows of a worker, p.rate the learning rate times the L2 strength, and f the key's penalty factor.
-// p.shares corrects for taking the mean over the m workers that touched the key.
+// The shrinking is an implicit step on the L2 penalty, which is stable at any strength. It divides a weight by
+//
+//	1 + Steps·p.rate·f²·p.shares[m]
+//
+// Steps is the mean rows of a worker, p.rate the learning rate times the L2 strength, and f the key's own factor on the
+// penalty (round.Factors), or 1. m is the number of workers that touched the key. The mean over m workers moves a rare
+// key further for each row than a frequent one, so p.shares penalizes it more to match: of W workers, shares[m] is
+// (W+1)/(m+1), and shares[0] is W.
 func (r sgd) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	linalg.AddMean(dst, src, change, touched)
 	if p := r.penalty; p.rate > 0 {
@@ -76,6 +81,7 @@ func (r cooledSGD) atRound(round int64) (share float64, rule sgd) {
 }
 
 func (r cooledSGD) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
+	// Turn is the position in the run, in rounds from 0.
 	share, rule := r.atRound(round.Turn)
 	if share < 1 {
 		change = slices.Clone(change) // it belongs to the caller

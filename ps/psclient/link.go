@@ -78,7 +78,8 @@ func (l *serverLink) put(p *pendingRequest) {
 	l.mu.queue.Put(l.mu.lastID)
 }
 
-// removePending removes the requests to some ranges and returns them in their order.
+// removePending removes the requests to some ranges and returns them in their order. It resets their sendKeys and
+// pause, since they may go to another server.
 func (l *serverLink) removePending(of func(param.RangeID) bool) (out []*pendingRequest) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -130,6 +131,7 @@ func (l *serverLink) run(ctx context.Context) {
 		case status.Code(err) == codes.Unimplemented:
 			l.failAll(param.Errorf(param.Invalid, "the node at %s does not accept pulls and pushes: it runs another "+
 				"version of Parley, or a proxy in front of it does not pass on %s", l.address, rpc.ExchangeMethod))
+		// A proxy between the nodes limits the size of what is sent.
 		case errors.Is(err, rpc.ErrProxyLimit):
 			l.failAll(param.Errorf(param.Invalid, "push to %s: %w", l.address, rpc.ErrProxyLimit))
 		}
@@ -165,6 +167,8 @@ func (l *serverLink) stream(ctx context.Context) error {
 	}
 	out := newFrameSender(l, s)
 	queue := l.requeue()
+	// On return, the second cancel runs before Wait, and stops the sender. An error of the sender cancels the stream,
+	// and so ends the loop below with that cause.
 	var sender panics.WaitGroup
 	defer sender.Wait()
 	defer cancel(nil)
@@ -235,6 +239,7 @@ func (l *serverLink) deliver(r *wire.Reply) {
 		return
 	}
 	reply := exchange.Reply{Request: p.request, Values: r.Values, Err: r.Refused}
+	// hold is nil if the reply has no pooled memory. The callback calls Done when it no longer needs the values.
 	switch hold := r.Hold(); {
 	case hold == nil:
 	case len(r.Values) == 0:

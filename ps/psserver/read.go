@@ -29,15 +29,18 @@ const readPiece = 1 << 18
 // (ps.ResultState), the columns at some offsets, or else all weights. Except in the first case there is at least one
 // reply, which tells the version.
 func (s *Server) Read(r *parleyv1.ReadRequest, stream grpc.ServerStreamingServer[parleyv1.ReadReply]) (err error) {
+	// The name of the job in a request includes the job's secret, which is checked here.
 	h, err := s.authorizedRange(param.JobID(r.GetJob()), param.RangeID(r.GetRange()))
 	if err != nil {
 		return rpc.Error(err)
 	}
+	// A panic becomes an error of this job, and does not end the server.
 	defer func() { err = cmp.Or(s.recovered(h.job, recover()), err) }()
 	if r.GetHi() > 0 {
 		return h.sendStored(stream, param.Span{Lo: param.Key(r.GetLo()), Hi: param.Key(r.GetHi())})
 	}
-	// The weights are copied before they are sent, so the memory for that many float32s is reserved first.
+	// The weights are copied before they are sent, so the memory for that many float32s is reserved first. h.columns is
+	// the number of all columns of the range, and h.width is Width.
 	columns := cmp.Or(int64(len(r.GetOffsets())), h.columns)
 	release, err := s.Reserve(stream.Context(), h.job, 4*columns*h.width)
 	if err != nil {

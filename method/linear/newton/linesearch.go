@@ -35,9 +35,11 @@ type lineSearch struct {
 // Loss implements optim.FullBatchOptimizer.
 func (s *lineSearch) Loss() float64 { return s.loss }
 
-// accepts reports whether a trial point satisfies the Armijo condition, where change is the first-order prediction.
-// It also accepts an objective that is equal up to rounding if the gradient is shorter (Hager, Zhang, "A new
-// conjugate gradient method with guaranteed descent", SIAM J. Optim. 2005). Only the first point may be Inf or NaN.
+// accepts reports whether a trial point satisfies the Armijo condition. objective and gradientNorm are those of the
+// trial point. change is the first-order prediction of the change of the objective, and is negative. It also accepts an
+// objective that is equal up to rounding if the gradient is shorter (Hager, Zhang, "A new conjugate gradient method
+// with guaranteed descent", SIAM J. Optim. 2005). The first point has nothing to be compared with, and is always
+// accepted. Any later one fails the comparisons if its objective is +Inf or NaN.
 func (s *lineSearch) accepts(objective, change, gradientNorm float64) bool {
 	return s.iterations == 0 || objective <= s.objective+float64(armijo*change) ||
 		objective <= s.objective+s.roundingError() && gradientNorm < s.gradientNorm
@@ -49,6 +51,8 @@ func (s *lineSearch) roundingError() float64 { return float64(flatTolerance * ma
 // Shortening returns the factor by which a rejected step shrinks: to the minimum of the parabola with the observed
 // change of the objective and the linear one that the initial slope predicts, but to between 0.1 and 0.5 of its length.
 func Shortening(observed, linear float64) float64 {
+	// At the fraction t of the step, the parabola is linear·t + rise·t². If it has no minimum, or the objective has
+	// overflowed, the step shrinks as much as is allowed.
 	if rise := observed - linear; rise > 0 && rise <= math.MaxFloat64 {
 		return min(shrinkMax, max(shrinkMin, -linear/(2*rise)))
 	}

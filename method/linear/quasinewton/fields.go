@@ -44,6 +44,8 @@ func (p *pass) addMatrix(b *coded.Block) {
 	p.matrix = matrices.Get().(*coded.Matrix)
 	p.matrix.Begin(b, p.weights, p.method.Outputs)
 	for first := 0; first < b.Rows(); first += coded.MatrixRows {
+		// Load puts the numeric fields of these rows into the matrix, and returns their other features as sparse rows.
+		// addChunk finds the matrix in p.matrix.
 		rows := p.matrix.Load(first, min(first+coded.MatrixRows, b.Rows()))
 		p.addChunk(rows, p.selectRows(rows, 0, rows.Rows()))
 	}
@@ -84,6 +86,7 @@ func (p *pass) beginFields(b *coded.Block) *fieldPass {
 	f.hessians = f.hessians[:0]
 	f.raised = f.raised[:0]
 	for k := range f.outputs {
+		// This is a view of the weights of output k, which are f.outputs apart.
 		weights := coded.Vector[float32]{Data: p.weights[k:], Stride: f.outputs}
 		f.multiplier.AddMargins(f.output(f.margins, k), b.Fields, weights)
 	}
@@ -113,7 +116,8 @@ func (f *fieldPass) addMargins(dst []float64, rows []int) {
 	}
 }
 
-// store sets a chunk's elements of dst to the derivatives of its training rows, and to 0 for the other rows.
+// store sets a chunk's elements of dst to the derivatives of its training rows, and to 0 for the other rows. c.trained
+// lists the training rows by their indexes in the block, and derivatives has the outputs of each next to each other.
 func (f *fieldPass) store(dst, derivatives []float64, c chunk) {
 	for k, outputs := 0, f.outputs; k < outputs; k++ {
 		own := f.output(dst, k)

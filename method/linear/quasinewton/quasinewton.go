@@ -49,7 +49,7 @@ type Method struct {
 
 	folds     int  // the number of validation folds in the search for the L2 strength; 0 for no search
 	maxPasses int  // run.epochs, the most passes that the search and the final fit may take together
-	shortcut  bool // weights that are not 0 at the start are those of model.start_from
+	shortcut  bool // the job has model.start_from, so weights that are not 0 at the start are an earlier model's
 }
 
 // New returns the method of a job that package choice has completed.
@@ -62,14 +62,16 @@ func New(j *job.Job) *Method {
 		maxPasses:      j.Run.Epochs,
 		shortcut:       j.StartingPoint != nil,
 	}
-	// With KeepsPenalty, a warm start keeps the job's own penalty beside the one that the search chooses.
+	// Without a search, model.l2 is the penalty. A search replaces it, except in a warm start with KeepsPenalty. There
+	// the searched penalty pulls towards the earlier weights, and the job's own still pulls towards 0.
 	if m.folds == 0 || m.KeepsPenalty {
 		m.l2 = j.Model.L2
 	}
 	return m
 }
 
-// Slots implements ps.Method. It counts the floats of a key: the slots of blocks.go, and two for each remembered step.
+// Slots implements ps.Method. It counts the floats of a key: slotHistory fixed ones (blocks.go), and two for each of
+// the History steps that L-BFGS remembers, which are the change of the weight and that of its gradient.
 func (m *Method) Slots() int { return slotHistory + 2*m.History }
 
 // Pulled returns the number of slots that workers pull. They need only the first, the trial point.
@@ -98,8 +100,8 @@ type task struct {
 	fold    int  // the held-out validation fold, counted from 1; 0 in the final fit
 	stage   int  // how often the smoothing of the pinball loss has been narrowed
 	refresh bool // the pass also measures the moments of the columns, and the Gram matrix of the head
-	// postponed says that the Gram matrix is not measured yet (see PathSettings.HeadAfter). It follows from the number
-	// of passes, so checkpoints do not store it.
+	// postponed says that the Gram matrix is not measured yet. The first PathSettings.HeadAfter passes go without it,
+	// in the hope that the fit ends by then. It follows from the number of passes, so checkpoints do not store it.
 	postponed bool
 }
 
@@ -123,9 +125,10 @@ type passSums struct {
 	weight           float64 // the total weight of the training rows
 	squaredGradients float64 // the weighted sum of the training rows' squared gradients, for the first output
 	validationWeight float64 // the total weight of the validation rows; 0 in the final fit
-	clipped          float64 // how much the cap in pass.validate has removed from the validation losses
-	// trial has the ranges' sums about the trial point, at termDistance and so on. Only worker 0 sets it, so that it
-	// counts once.
+	clipped          float64 // what pass.validate has cut off the validation losses of outliers
+	// trial has three sums over all keys that describe the trial point: its squared distance from the weights towards
+	// which the path's penalty pulls, the value of the job's own penalties, and the first-order change of the
+	// objective. They come from the ranges. Only worker 0 sets them, so that they count once.
 	trial [trialTerms]float64
 
 	// These have one element for each output.
@@ -159,6 +162,7 @@ func (p *passSums) validationLoss() (loss float64) {
 			loss += p.validationLosses[k]
 		}
 	}
+	// An overflow or NaN becomes a huge but finite loss.
 	if !(math.Abs(loss) < trainer.OverflowLoss) {
 		loss = trainer.OverflowLoss
 	}
@@ -175,7 +179,8 @@ type rangeMessage struct {
 	gram        []float32 // the range's part of a new Gram matrix, for worker 0 alone
 }
 
-// encode returns the message as words. The Gram matrix comes last, and takes the words that are left.
+// encode returns the message as words. The Gram matrix comes last, and takes the words that are left. A word is a
+// float32 that carries half the bits of a float64, since responses consist of float32s.
 func (s rangeMessage) encode() []float32 {
 	words := record.Fields{s.fields(), &s.postponed, &s.terms, new(len(s.entries)), new(len(s.partialSums)),
 		s.entries, s.partialSums}.Append(nil)

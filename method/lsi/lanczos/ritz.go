@@ -74,10 +74,12 @@ func newRitzPairs(p position, t, r []float64, b int, whole bool) *ritzPairs {
 		}
 	}
 	s.residuals = make([]float64, n)
+	// ends has these y as its n columns, with 0 for inactive columns of the block. product is the b×n matrix R·ends.
 	for i, x := range product(r, ends, n) {
 		s.residuals[i%n] += float64(x * x)
 	}
 	for i := range n {
+		// Rounding may make an eigenvalue 0 or negative. tiny stands for 0 where a number must be positive.
 		s.values[i] = max(s.values[i], tiny)
 		s.residuals[i] = math.Sqrt(s.residuals[i])
 	}
@@ -111,6 +113,7 @@ func (s *ritzPairs) descending() []ritzPair {
 // values. If there are fewer pairs, the last columns are 0.
 func (s *ritzPairs) combination(pairs []ritzPair, n int) []float64 {
 	size := len(s.active)
+	// newRitzPairs has computed only the last rows of the eigenvectors.
 	if len(s.vectors) < size*size {
 		_, s.vectors = s.spectrum.Eigen(size)
 	}
@@ -145,12 +148,16 @@ const maxCycleRatio = 500
 // goal returns how many of the active pairs must converge in this cycle, and how many leading topics are then complete,
 // so that no larger value can be missing. last is the eigenvalue of the last topic.
 func (l *Lanczos) goal(p position, s *ritzPairs, last float64) (needed, complete int) {
+	// The active pairs that are among the topics are those with at least the last topic's value.
 	needed = min(countFrom(s.values, last), l.Topics)
 	complete = l.Topics
-	if slices.Contains(s.locked, last) { // only a converged value below it shows that none will rise above it
+	// If the last topic is a locked one, an active value below it might still rise above it, since Ritz values grow as
+	// they converge. So one more pair must converge.
+	if slices.Contains(s.locked, last) {
 		needed = min(needed+1, len(s.values))
 	}
-	// endAt limits the goal to the first n active pairs, and leaves the rest to a later cycle.
+	// endAt limits the goal to the first n active pairs, and leaves the rest to a later cycle. The complete topics are
+	// then these n, and the locked ones that are at least as large.
 	endAt := func(n int) {
 		needed = n
 		complete = min(complete, n+countFrom(s.locked, s.values[n-1]))
@@ -165,7 +172,9 @@ func (l *Lanczos) goal(p position, s *ritzPairs, last float64) (needed, complete
 		endAt(kept)
 	}
 	// A Krylov space has at most Block copies of an eigenvalue, except by chance. So if it has about that many, others
-	// may be missing. That matters only if they would displace clearly smaller values.
+	// may be missing. That matters only if they would displace clearly smaller values. "About that many" is seven
+	// eighths of a block, and clearly is the last topic's value plus the relative Tolerance of convergence. The goal
+	// ends after the first such run of equal values, so that the next cycle looks for further copies.
 	copies := max(2, l.Block-l.Block/8)
 	clearly := float64(last * (1 + max(5e-5, l.Tolerance)))
 	for i, n := 0, needed; i < n && i+copies <= len(s.values) && s.values[i] > clearly; i++ {
@@ -184,6 +193,7 @@ func (l *Lanczos) goal(p position, s *ritzPairs, last float64) (needed, complete
 // the rounding errors of the cycle. Values that differ by more than 0.2% never count as equal, however large their
 // residuals are.
 func (s *ritzPairs) equal(i, j int) bool {
+	// unitRoundoff is the relative error of rounding to float32, in which the basis is stored.
 	uncertain := float64(50*slices.Max(s.residuals[i:j+1])) + float64(unitRoundoff*s.values[0])
 	return s.values[i]-s.values[j] <= min(uncertain+float64(1e-6*s.values[j]), 2e-3*s.values[j])
 }
