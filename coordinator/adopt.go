@@ -27,12 +27,13 @@ type takeoverMode int
 const (
 	adoptWork takeoverMode = iota // workers and ranges stay where they are
 	startOver                     // the job has nothing worth keeping
-	replayLog                     // the job starts from its checkpoints, and repeats its logged input
+	replayLog                     // a stream job starts from its checkpoint, and repeats its logged segments
 )
 
 // coordinatorTakeover is the state of a restarted or newly elected coordinator while it waits for the nodes
 // to reconnect.
 type coordinatorTakeover struct {
+	// jobParts are the Machine's components, such as its ranges, workers, checkpoints and members (the live nodes).
 	jobParts
 
 	// deadline is the deadline of the wait (Limits.Takeover).
@@ -104,7 +105,9 @@ func (m *Machine) reconcile() {
 		m.fail(fmt.Errorf("the cluster was restarted %d times, and the job has written no new checkpoint since: "+
 			"unless the job itself crashes its nodes, continue with parley job resume %s", m.recovery.clusterRestarts,
 			m.id))
-	case m.recovery.countTakeover(t, t.estimateVersion()): // the job has failed for too many takeovers
+	// countTakeover counts this takeover. It fails the job itself, and returns true, if there have been too many at the
+	// same version, that is without progress in between.
+	case m.recovery.countTakeover(t, t.estimateVersion()):
 	case t.mode != adoptWork:
 		t.startOver()
 	default:
@@ -147,6 +150,7 @@ const maxClusterRestarts = 3
 // survivesRestart counts a restart of the whole cluster, and reports whether the job resumes automatically. The limit
 // keeps a job that crashes its nodes from doing so forever.
 func (c *recovery) survivesRestart() bool {
+	// checkpointAtRestart is the version of the checkpoint at which the count began. A newer one shows progress.
 	if last := c.checkpoints.newest(); last != nil && last.Version > c.checkpointAtRestart {
 		c.checkpointAtRestart = last.Version
 		c.clusterRestarts = 0
@@ -160,7 +164,9 @@ func (c *recovery) survivesRestart() bool {
 func (t *coordinatorTakeover) adopt() {
 	for _, x := range t.members {
 		h := t.inventories[x.Node]
+		// If the ranges have to be created anew, hadState marks the node as one that may still hold old ones.
 		x.hadState = h.Any
+		// The newest era that any node reports is the current one, since each rollback raises it.
 		t.ranges.era = max(t.ranges.era, h.Era)
 		if len(h.Ranges) > 0 {
 			// The node was given ranges, so its access to the checkpoints need not be probed again.
@@ -189,20 +195,25 @@ func (t *coordinatorTakeover) adopt() {
 	}
 	const why = "it was missing or had different ranges when the coordinator returned"
 	lose := func(node param.NodeID) {
+		// loseServer rolls all ranges back to the newest checkpoint, so one call covers all missing servers.
+		// rolledBackFrom is the version before that, from which the job counts its repeated rounds.
 		t.recovery.rolledBackFrom = t.estimateVersion()
 		t.recovery.loseServer(node, why)
 	}
-	if t.phase == Recovering { // the interrupted rollback is done again
+	// The interrupted rollback is done again. Any server will do as the lost one, which only the messages name.
+	if t.phase == Recovering {
 		lose(r.servers[0])
 		return
 	}
 	for _, node := range slices.Sorted(maps.Keys(missing)) {
+		// promoteReplicas fails these ranges over to their replicas, and returns false if it cannot.
 		if !t.recovery.promoteReplicas(node, missing[node], why) {
 			lose(node)
 			return
 		}
 	}
 	t.startTraining()
+	// This tells all trainers which server has each range now.
 	t.ranges.route()
 }
 
@@ -222,6 +233,7 @@ func (t *coordinatorTakeover) estimateVersion() param.Version {
 		}
 	}
 	if len(rounds) == 0 {
+		// PerEpoch is the number of rounds in an epoch, and loggedEpochs counts the epochs whose end is in the events.
 		return param.Version(t.data.plan.PerEpoch) * param.Version(t.ranges.loggedEpochs)
 	}
 	return param.Version(slices.Min(rounds))
@@ -238,6 +250,7 @@ func (t *coordinatorTakeover) startOver() {
 	}
 	t.emit(Event{Kind: "recovery", Message: text})
 	for _, x := range t.members {
+		// Again tells the node that the job is not over, but will begin anew.
 		t.send(x.Node, Order{End: &EndJobOrder{Reason: "the coordinator was away", Again: true}})
 	}
 	t.enter(Waiting)
@@ -255,7 +268,8 @@ func (t *coordinatorTakeover) dropStaleRanges(era int) {
 }
 
 // settleMove determines the outcome of a move that an earlier coordinator began. If neither server has the range in
-// service, the move is still in progress.
+// service, the move is still in progress. A move takes the range id from one server to another. Its field arrived says
+// that the range has reached the new server, and is being replicated there before the workers are sent to it.
 func (r *rangeSet) settleMove(t *coordinatorTakeover) {
 	v := r.moving
 	if v == nil {
@@ -291,6 +305,7 @@ func (r *rangeSet) settleReplicas(t *coordinatorTakeover) {
 			if !id.IsCopy() || int(id.Original()) >= len(r.replicas) {
 				continue
 			}
+			// This is not the replica that the stored state names, so the order with Forget has the node delete it.
 			if c := r.replicas[id.Original()]; c.node != x.Node || id != id.Original().Copy(c.view) {
 				r.send(x.Node, Order{Copy: &ReplicateOrder{Range: id.Original(), View: id.View(), Forget: true}})
 			}

@@ -30,9 +30,10 @@ type jobContext struct {
 	// submitted is the job as it was submitted, before defaults were chosen or updated, but with the versions of its
 	// tables pinned.
 	submitted *job.Job
-	// firstFit is nil except in the second fit of data.refit.
+	// firstFit has the results of the first fit of data.refit. It is nil except in the second fit.
 	firstFit *FirstFit
-	// restartJob is what Restart begins with, if job has settings that must be derived again. Otherwise it is nil.
+	// restartJob is the job from before those settings were chosen that must be derived again after a takeover.
+	// Machine.Restart, which makes the successor of this machine, begins with it. If it is nil, that begins with job.
 	restartJob *job.Job
 	// hooks are those of the model kind.
 	hooks kind.Hooks
@@ -46,10 +47,12 @@ type jobContext struct {
 	checkSaver func(*plan.Plan) error
 	// incarnation is the number of coordinators that the job has had before this one.
 	incarnation int
-	// quarantineLogged says that the bad rows are in the events, where a job that starts over must not repeat them.
+	// quarantineLogged says that the bad rows, which training skips, have been listed in events of the kind quarantine.
+	// A job that starts over must not list them again.
 	quarantineLogged bool
 	// nodeWarnings are those that nodes have sent in a NodeRemark.
 	nodeWarnings []param.Warning
+	// lifecycle has the job's phase, the times of its phases, and the cause of its failure.
 	lifecycle
 
 	// now is the time of the current input.
@@ -127,7 +130,8 @@ func (d *jobContext) SetOtherLoad(others func(param.NodeID) NodeLoad) { d.otherL
 // nil. Call it before any other method.
 func (d *jobContext) SetSaverCheck(check func(*plan.Plan) error) { d.checkSaver = check }
 
-// otherWorkers returns how many workers and units other jobs have on a node.
+// otherWorkers returns how many workers and work units other jobs have on a node. A work unit is a part of the data
+// that a trainer reads outside of training, as to scan or evaluate it.
 func (d *jobContext) otherWorkers(node param.NodeID) int { return d.otherLoad(node).Workers }
 
 // otherRanges returns how many ranges other jobs have on a node.

@@ -28,10 +28,13 @@ import (
 // each run by trainers if the job needs it: finding the boundaries of data.split, reading all rows to fit the
 // preprocessing, and computing statistics on a sample.
 type fitter struct {
+	// jobParts are the Machine's components. Its method background(do, then) runs do outside of the machine's steps,
+	// and calls then within them if do has succeeded.
 	jobParts
 	// fitting is the current pass. It is nil in other phases than Fitting.
 	fitting *featureFit
-	// tuningTime is the time that the rounds of tuning have taken so far.
+	// tuningTime is the time that the rounds of tuning have taken so far. In these, trainers try settings of als on the
+	// sample (sample.go). They are not rounds of training.
 	tuningTime time.Duration
 	// done is called with the final manifests. like is nil, or a plan over train whose row counts can be reused.
 	done func(train, test *plan.Manifest, like *plan.Plan)
@@ -68,11 +71,13 @@ func (x *fitter) add(from *member, r FitResponse) {
 		merge("data.train", func() error {
 			// r.Memory owns the bytes of r.Fit, and must stay reachable while they are read.
 			defer runtime.KeepAlive(r.Memory)
+			// r.Fit is one merged partition of the counts of categories, for both datasets.
 			return datastats.AddReduced(f.train, f.test, r.Fit)
 		})
 	case set == plan.SetSplit:
 		merge("data.train", func() error { return f.search.Add(r.Fit) })
 	case set == plan.SetTest:
+		// Decode adds the encoded statistics of a unit, and its bad rows, to those collected so far.
 		merge("data.test", func() error { return f.test.Decode(r.Fit, r.Bad) })
 	default:
 		merge("data.train", func() error { return f.train.Decode(r.Fit, r.Bad) })
@@ -124,6 +129,7 @@ func newFitting(j *job.Job, train, test *plan.Manifest) (f *featureFit, err erro
 		return nil, fmt.Errorf("data.train: %w", err)
 	}
 	if test != nil {
+		// The test data need not have the columns that the job ignores.
 		testSpec := datastats.WithoutAbsentIgnored(spec, test.Names)
 		f.test, err = datastats.New(plan.SetTest, testSpec, test)
 		if err != nil {
@@ -146,6 +152,7 @@ func (f *featureFit) nextPass(j *job.Job) (*featureFit, error) {
 	// only counted terms, to choose stop words, stems and phrases.
 	read, fits := f.train.Readings()
 	if fits && (f.test == nil || f.test.Fits(read)) || f.trainScan.Read != nil {
+		// next is the manifest for the pass after a survey. It is nil if this pass was no survey, and so the last one.
 		next, err := f.train.AfterSurvey(f.trainScan)
 		if next == nil || err != nil {
 			return nil, err
@@ -161,8 +168,8 @@ func (f *featureFit) withTypes(j *job.Job, read map[string]string) (*featureFit,
 	train.Read = read
 	train.LikelyTimes = nil
 	if read != nil {
-		// The next pass also needs the columns that have markers among their numbers or times, and the labels that
-		// differ from another only in case.
+		// The next pass also needs the columns that have markers (words in place of a value) among their numbers or
+		// times, and the labels that differ from another only in case.
 		train.Marked, train.CaseVariants = f.train.NextPass()
 	}
 	if f.testScan == nil {
@@ -177,6 +184,7 @@ func (f *featureFit) withTypes(j *job.Job, read map[string]string) (*featureFit,
 
 // advance distributes the units of the pass, and finishes it when all are read.
 func (x *fitter) advance() {
+	// These are the trainers that the job may use for scanning and fitting.
 	nodes := x.placement.readers()
 	// In a round of tuning, each unit is a trial of some settings on the sample, and only fast trainers take part.
 	if x.fitting.sample.round != nil {
@@ -231,6 +239,7 @@ func (x *fitter) mergeCategories(f *featureFit) {
 			return
 		}
 		for number := range fitting.CategoryPartitions {
+			// There is one unit for each partition. The 0 says that its size is unknown.
 			x.units.push(plan.SetCategories, number, 0)
 		}
 	})
@@ -277,6 +286,7 @@ func (f *featureFit) manifests() (train, test *plan.Manifest, err error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("data.test: %w", err)
 	}
+	// UnseenIn warns of categories in the test data that the training data lacks.
 	test.Warnings = slices.Concat(test.Warnings, f.train.UnseenIn(f.test))
 	return train, test, nil
 }
@@ -312,6 +322,7 @@ func (x *fitter) startSplitting(train, test *plan.Manifest) {
 
 // finishSplitPass has the units read once more, or goes on to fit the features.
 func (x *fitter) finishSplitPass(f *featureFit) {
+	// The search may need several passes. Its Manifest carries what it has found so far to the trainers.
 	x.background(f.search.EndPass, func() {
 		train := f.search.Manifest(f.trainScan)
 		if f.search.Done() {

@@ -18,6 +18,8 @@ import (
 // runningLoss is the mean progressive loss of the current epoch, or of the one that has just ended.
 func (r RangeStatus) runningLoss() float64 {
 	var before EpochTotals
+	// If rows have been counted since the last epoch ended, a new one is in progress. Otherwise the last epoch is used,
+	// which begins at the entry before its own.
 	if n := len(r.Tallies); n > 0 && r.Tallies[n-1].Rows < r.Rows {
 		before = r.Tallies[n-1]
 	} else if n > 1 {
@@ -63,7 +65,8 @@ type Step struct {
 	Excess float64
 	// Validation is a JSON object with the metrics of each set of validation rows, or "".
 	Validation string
-	// Outcome is set only in the last epoch.
+	// Outcome says whether the method was asked to finish early, or has not converged. It is set only in the last
+	// epoch.
 	param.Outcome
 }
 
@@ -82,7 +85,8 @@ func (r RangeStatus) acceptedLoss(epoch int) float64 {
 	return loss
 }
 
-// lastStep returns nil before the first epoch has ended, and if its method reports no steps.
+// lastStep returns the Step of the last epoch that has ended. It is nil before there is one, and if the method reports
+// no steps.
 func (r RangeStatus) lastStep() *Step {
 	if len(r.Tallies) == 0 {
 		return nil
@@ -101,8 +105,10 @@ func (r RangeStatus) outcome() param.Outcome {
 // excess returns the ratio of an epoch's convergence measure to the tolerance, or 0 if it has no such measure. A ratio
 // above 1 means that the method has not converged.
 func (r *rangeSet) excess(epoch int) float64 {
+	// status has the last report of each range.
 	first := r.status[0]
-	// The workers of such a method report their convergence measure in place of a loss.
+	// The workers of a method with LossIsResidual report its convergence measure in place of a loss. Training ends when
+	// that falls below model.tolerance.
 	if r.job.Method().LossIsResidual && r.job.Model.Tolerance > 0 {
 		_, residual := first.epoch(epoch)
 		return residual / r.job.Model.Tolerance

@@ -49,6 +49,7 @@ func (p placer) place(nodes, previous []param.NodeID) []param.NodeID {
 	for _, q := range quotas {
 		room[q.node] = q
 	}
+	// Units stay where they are, as far as their node's quota allows. The others are placed below.
 	for i, node := range previous {
 		if q := room[node]; q != nil && q.used < q.size {
 			placed[i] = node
@@ -71,6 +72,8 @@ func (p placer) place(nodes, previous []param.NodeID) []param.NodeID {
 			return cmp.Or(cmp.Compare(a.used-a.size, b.used-b.size), cmp.Compare(a.used, b.used))
 		})
 		if p.teams {
+			// The unit joins the one before it if that node has room, and otherwise goes to the first node that has.
+			// There is one, since the quotas add up to the number of units.
 			q = quotas[slices.IndexFunc(quotas, (*nodeQuota).hasRoom)]
 			if i > 0 && room[placed[i-1]].hasRoom() {
 				q = room[placed[i-1]]
@@ -114,6 +117,8 @@ func (q *nodeQuota) hasRoom() bool { return q.used < q.size }
 // most already, then to those that have the least of other jobs, then by weight.
 func (p placer) quotas(nodes, previous []param.NodeID) []*nodeQuota {
 	held := countByNode(previous)
+	// missing counts the units that are on none of the nodes. Without any, the load of other jobs is ignored, so that a
+	// change in it moves nothing.
 	missing := len(previous)
 	for _, n := range nodes {
 		missing -= held[n]
@@ -134,6 +139,7 @@ func (p placer) quotas(nodes, previous []param.NodeID) []*nodeQuota {
 		}
 	}
 	slices.SortFunc(quotas, func(a, b *nodeQuota) int {
+		// Among nodes that would do equally well, sharesOf prefers those that come first in this order.
 		byWeight := cmp.Compare(a.weight, b.weight)
 		if p.teams && len(previous) >= len(nodes) { // the larger shares come first in the runs, so that all are aligned
 			byWeight = 0

@@ -34,6 +34,9 @@ func (f FenceResponse) apply(m *Machine, from *member) {
 	if m.data.plan == nil {
 		return
 	}
+	// fenced notes this server's answer. It starts each worker for which all servers have now answered, at the earliest
+	// round that a range needs from it, and returns these assignments. extendStall then says that training has not
+	// resumed until the given version exists.
 	for _, a := range m.workers.fenced(from.Node, f.Fences, m.flow.progress().target) {
 		m.recovery.extendStall(param.Version(a.Round) + 1) // the next version needs this worker's contribution
 	}
@@ -42,6 +45,7 @@ func (f FenceResponse) apply(m *Machine, from *member) {
 // apply restarts a worker that has failed or was released for a move, and otherwise notes that it has finished. The
 // workflow hears of finished workers, and of a model that has diverged.
 func (e WorkerEnded) apply(m *Machine, from *member) {
+	// w is nil if the worker is no longer on this node under this term, so that the response is out of date.
 	w := m.workers.findHosted(from.Node, e.Worker, e.Term)
 	if w == nil {
 		return
@@ -51,6 +55,7 @@ func (e WorkerEnded) apply(m *Machine, from *member) {
 	switch p := m.flow.progress(); {
 	// Do not add e.Round to the message: the error names the earlier round in which the model diverged.
 	case param.KindOf(e.Err) == param.Diverged:
+		// A formula is a loss that the user has written as an expression.
 		if m.job.Model.Loss.Formula() != nil {
 			e.Err = fmt.Errorf("%w; or model.loss.expression is NaN or infinite for some row: %s",
 				e.Err, objective.DomainAdvice)
@@ -58,6 +63,8 @@ func (e WorkerEnded) apply(m *Machine, from *member) {
 		e.Err = m.errorAt(from.Node, fmt.Errorf("worker %d: %w", w.id, e.Err))
 		m.flow.handle(from, e)
 	case e.Err != nil:
+		// failed has the worker restarted. It returns an error instead if a retry cannot help, or if there have been
+		// too many.
 		if err := m.workers.failed(w, e.Round, e.Err); err != nil {
 			m.fail(err)
 		}
@@ -68,6 +75,7 @@ func (e WorkerEnded) apply(m *Machine, from *member) {
 		m.workers.sendFences([]*worker{w})
 	default:
 		w.state = finished
+		// A worker's target, unlike that of the progress, is the trainer that it is on its way to.
 		w.target = ""
 		m.flow.handle(from, e)
 	}
@@ -93,8 +101,10 @@ func (p NodeProgress) apply(m *Machine, from *member) {
 	if m.over() {
 		return
 	}
+	// Store says why the node waits for a data store, if it does. Saved is the share of the model that it has written.
 	from.store = p.Store
 	from.saved = p.Saved
+	// While some node computes, the timeouts within a round do not expire.
 	if p.Computing {
 		m.lastComputing = m.now
 	}
@@ -116,6 +126,8 @@ func (p NodeProgress) apply(m *Machine, from *member) {
 		return
 	}
 	version := m.ranges.version()
+	// A stall ends when the ranges reach the version that extendStall has named, or the target if that is earlier.
+	// noteRecovery adds it to the timeline of the job.
 	if took, ended := m.recovery.endStall(m.now, version, param.Version(m.flow.progress().target)); ended {
 		m.recovery.noteRecovery(took)
 		m.emit(Event{

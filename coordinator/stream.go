@@ -7,11 +7,8 @@ package coordinator
 // These terms recur:
 //   - The head is the first rows of the stream. The features are fitted to it, and only then is there a plan.
 //   - To cut a segment is to fix where it ends in the source. A logged segment is pending until it is fully learned.
-//   - A mark (streamMark) is the coordinator's part of a checkpoint: the position in the stream, and the metrics.
 //   - A publication makes the current model the next version in the output. In its stage staging, a server collects the
 //     model from the ranges.
-//   - The lag is how far the source was ahead of the last segment: Behind can be read, whereas the rest of Total cannot
-//     yet.
 //
 // The embedded streamRun has the state: Log; learned, the progress before the current step; until, the round at which
 // the workers end; and failure, an error that ends the job once what it has learned is saved. The source's field last
@@ -95,12 +92,16 @@ func (s *streamWorkflow) handle(from *member, r Response) {
 		if r.Err != nil {
 			s.ranges.failDiverged(r.Err)
 		} else {
+			// A worker may end before the step's last round, as when its method has converged. until then becomes the
+			// round that the ranges really reach.
 			s.until = min(s.until, r.Round)
 		}
 	}
 }
 
-// progress returns the end of the current step as the target.
+// progress returns the end of the current step as the target, the round before which the workers stop. continued says
+// that the rows learned may include those of earlier runs. holdsRanges keeps the ranges from moving while a publication
+// reads them.
 func (s *streamWorkflow) progress() progress {
 	p := progress{
 		learned:     EpochTotals{Rows: s.learned.Total.Rows},
@@ -113,7 +114,8 @@ func (s *streamWorkflow) progress() progress {
 	return p
 }
 
-// persist adds the StreamState, unless the job has ended.
+// persist adds the StreamState, unless the job has ended. That is the part of the streamRun which a new coordinator
+// needs, above all the Log.
 func (s *streamWorkflow) persist(p *PersistentState) {
 	if !s.over() {
 		p.Stream = new(s.StreamState)
@@ -137,16 +139,19 @@ type StreamResponse struct {
 func (r StreamResponse) apply(m *Machine, from *member) { m.flow.handle(from, r) }
 
 // rewind drops the step and the publication in progress, and returns to the position of the newest checkpoint. Without
-// one it returns to the start of the stream, unless there has been a checkpoint, which fails the job.
+// one it returns to the start of the stream, unless there has been a checkpoint, which fails the job. The Machine calls
+// it when the ranges roll back.
 func (s *streamWorkflow) rewind() {
 	s.step = nil
 	s.source.request = streamRequest{}
 	s.source.last = false
 	s.failure = nil
 	s.publish.abandon()
+	// These are the metrics that were recorded for saving the model, which the rollback makes invalid.
 	s.model.sums = nil
 	s.checkpoints.reprobe() // a server may have mounted the storage since
-	// Saved says that there has been a checkpoint. Start, the first position, is known only until then.
+	// A mark is the coordinator's part of a checkpoint: the position in the stream, and the metrics. Saved says that
+	// there has been a checkpoint. Start, the first position, is known only until then.
 	var mark streamMark
 	if c := s.checkpoints.newest(); c != nil {
 		mark, _ = decodeMark(s.marks[c.Version]) // it was decoded or encoded before
@@ -166,6 +171,7 @@ func (s *streamWorkflow) lose(node param.NodeID) {
 	if s.source.request.node == node {
 		s.source.request = streamRequest{}
 	}
+	// The waiter is the node that has reported the source as unavailable. Its complaint ends with it.
 	if s.source.waiter == node {
 		s.source.noteAvailable()
 	}
@@ -179,6 +185,8 @@ func (s *streamWorkflow) reload(p PersistentState, _ jobData) takeoverMode {
 	if p.Stream != nil {
 		s.StreamState = *p.Stream
 	}
+	// A stream job never adopts the running work: replayLog has it start from its checkpoint. The new era fences the
+	// ranges of the last coordinator.
 	s.era = p.Era + 1
 	s.checkpoints.complete = p.Checkpoints
 	s.ranges.era = s.era
@@ -193,28 +201,38 @@ func (s *streamWorkflow) waitsFor() (owner, why string) {
 	c := &s.source
 	source := job.Shown(s.job.Data.Train.Path)
 	switch {
+	// A node has had an error of the storage, and waits to try again.
 	case s.phase != Training && s.reopen.backsOff():
 		return string(s.reopen.node), fmt.Sprintf("retries every %v: %v", pollEvery, s.reopen.err)
+	// Scanning is the phase that users see as profiling. The probeWriter is the server that checks the checkpoint
+	// location.
 	case s.phase == Scanning && !s.checkpointsSearched:
 		return string(s.checkpoints.probeWriter), "looks for checkpoints to continue from"
 	case s.phase != Scanning && (s.phase != Training || s.ranges.moving != nil):
 		return "", ""
+	// A publication still needs the parameters as they are, so the next step cannot begin.
 	case s.step == nil && s.publish.holdsTraining():
 		return cmp.Or(string(s.publish.request.node), commaList(s.ranges.nodes())), s.publish.stage.String()
+	// err says why the source cannot be read, and since when that began.
 	case c.err != nil && (s.step == nil || len(s.pending()) > 0 && s.now.Sub(c.since) > pollEvery):
 		return source, fmt.Sprintf("is unavailable, and is retried every %v: %v", pollEvery, c.err)
 	case s.step != nil && s.step.trains:
 		return "", ""
 	case s.step != nil:
 		return orTrainer(s.units.readers(), "scores the next rows before they are learned from")
+	// headFault says why the rows so far do not suffice to fit the features.
 	case c.headFault != "":
 		return source, c.headFault
 	case s.phase == Scanning:
 		return string(c.request.node), "reads the head of the stream, and fits the features to it"
+	// The log keeps the segments since a checkpoint, so it fills up only while checkpoints keep failing.
 	case len(s.Log) >= maxLog:
 		return commaList(s.ranges.nodes()), "must write a checkpoint before more rows are read"
 	case len(c.lag.Unavailable) > 0:
 		return source, "has no new rows, but these partitions are unavailable: " + strings.Join(c.lag.Unavailable, ", ")
+	// The lag is how far the source was ahead of the last segment: Behind can be read, whereas the rest of Total cannot
+	// yet. An open request is one that awaits its response, and reached says that the source has responded at least
+	// once.
 	case c.lag.Behind > 0 && c.request.open() && s.now.Sub(c.lastNewRows) < pollEvery || !c.reached:
 		return string(c.request.node), "reads the next segment of the stream"
 	case c.lag.Total() > 0:
@@ -249,6 +267,7 @@ func (s *streamWorkflow) dispatchResponse(from *member, r StreamResponse) {
 // train advances a stream job in the phase Training. Between two steps it lets the publisher work, and begins a
 // checkpoint if one is due.
 func (s *streamWorkflow) train() {
+	// This has a trainer cut the next segment while the one before it is learned from.
 	s.source.cutAhead()
 	if s.step != nil {
 		s.runStep()
@@ -260,6 +279,7 @@ func (s *streamWorkflow) train() {
 	if s.phase != Training || s.publish.holdsTraining() || s.isEnding() {
 		return
 	}
+	// With false, a checkpoint is begun only if one is due.
 	s.checkpoint(false)
 	if next := s.pending(); len(next) > 0 && !s.now.Before(s.retryAt) {
 		s.beginStep(next[0])

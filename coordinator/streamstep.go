@@ -40,6 +40,8 @@ type streamStep struct {
 // beginStep plans the next step of a segment, and creates the units that score its rows.
 func (s *streamWorkflow) beginStep(e logEntry) {
 	p := s.data.plan
+	// The step begins after the Shards of the segment that are learned already. Its size may depend on the rows learned
+	// so far.
 	step := p.NextStep(e.Number, e.Rows, s.learned.Shards, s.learned.Total.Rows, s.learned.Round)
 	// This is the plan of the step alone. Its rounds continue the numbers of those before it.
 	made, _ := p.ForStep(step)
@@ -54,6 +56,7 @@ func (s *streamWorkflow) beginStep(e logEntry) {
 	s.step.order.History = s.learned.Values
 	s.units.reset()
 	for i := range s.step.scored {
+		// Unit i has the rows of worker i. The 0 says that its size is unknown.
 		s.units.push(plan.SetTrain, i, 0)
 	}
 }
@@ -86,6 +89,7 @@ func (s *streamWorkflow) runStep() {
 
 // stepScored keeps the scores of a worker's rows. Nothing has been learned from the step yet, so it can be given up.
 func (s *streamWorkflow) stepScored(from *member, r StreamResponse) {
+	// u is nil if the unit is done, or has been given to another trainer since.
 	u := s.units.findHeld(*r.Unit, from.Node)
 	if s.step == nil || s.step.ticket != r.Ticket || u == nil {
 		return
@@ -116,6 +120,8 @@ func (s *streamWorkflow) stepScored(from *member, r StreamResponse) {
 func (s *streamWorkflow) beginRounds(step *streamStep) bool {
 	var bad []plan.BadRow
 	for _, r := range step.scored {
+		// This adds the report to the step's sum, including the counts of values from which drift, a change of the
+		// data's distribution, is measured.
 		if err := s.drift.add(&step.sum, &r.Scored); err != nil {
 			s.fail(err)
 			return false
@@ -125,10 +131,13 @@ func (s *streamWorkflow) beginRounds(step *streamStep) bool {
 	if e := s.pending()[0]; step.order.First == 0 { // the first step of a segment counts its rejected messages
 		step.sum.Bad += e.Rejected
 		bad = append(e.bad[:len(e.bad):len(e.bad)], bad...)
+		// Changed lists the columns in which rows differ from the head of the stream, such as new or absent ones.
 		step.sum.Changed = step.sum.Changed.With(e.Changed)
 	}
 	s.reportStep(step, bad)
 	if s.learned.Total.Bad+step.sum.Bad > s.maxBadRows() {
+		// The step is given up and the pending segments are dropped, so that the job saves what it has learned and then
+		// fails.
 		s.failure = s.tooManyBadRows(s.learned.Total.Bad+step.sum.Bad, bad)
 		s.step = nil
 		s.Log = s.Log[:len(s.Log)-len(s.pending())]
@@ -139,6 +148,7 @@ func (s *streamWorkflow) beginRounds(step *streamStep) bool {
 	step.trains = true
 	s.until = step.until
 	s.units.reset()
+	// Workers end with each step. This has runStep place them again, to run up to the round until.
 	s.workers.unassignAll()
 	return true
 }
@@ -153,6 +163,7 @@ func (s *streamWorkflow) finishStep(step *streamStep) {
 	if s.learned.windowIsFull() {
 		s.learned.closeWindow(s.now, &s.drift)
 	}
+	// This has a trainer find the end of the next segment, if few enough are pending.
 	s.source.cutAhead()
 }
 
@@ -163,11 +174,13 @@ func (s *streamWorkflow) reportStep(step *streamStep, bad []plan.BadRow) {
 		return
 	}
 	if step.order.First == 0 {
+		// Skipped describes rows that the source had deleted before they could be read.
 		for _, gone := range step.order.Entry.Segment.Skipped {
 			s.Reported = step.until
 			s.emit(Event{Kind: "quarantine", Message: "skipped: " + gone.Message})
 		}
 	}
+	// The status shows the latest statusBadRows bad rows, and the events list the first maxReportedRows.
 	s.quarantine = append(s.quarantine, bad...)
 	s.quarantine = append([]plan.BadRow(nil), s.quarantine[max(0, len(s.quarantine)-statusBadRows):]...)
 	bad = bad[:min(len(bad), maxReportedRows-s.Examples)]

@@ -58,7 +58,8 @@ type workUnitSet struct {
 	reading map[param.NodeID]int
 	// scores has the sum of the histograms of each set's evaluated units.
 	scores map[plan.Set]*metric.HistogramSum
-	// meter is nil unless the speed of reading the current units is measured.
+	// meter times each trainer on the current units, so that slow ones get smaller shares later. It is nil unless all
+	// units were dealt at once, since only then can the times be compared.
 	meter *readMeter
 
 	// batchSize is the number of units that were added or reopened since all were last done, which are called a batch.
@@ -109,7 +110,8 @@ func (us *workUnitSet) add(set plan.Set, m *plan.Manifest) {
 	us.addUnits(set, m, plan.Units(len(m.Shards)), plan.Unit.Shards)
 }
 
-// addFit appends the units in which the features of a dataset are fitted.
+// addFit appends the units in which the features of a dataset are fitted. They divide the shards in a way of their own
+// (Manifest.FitUnits).
 func (us *workUnitSet) addFit(set plan.Set, m *plan.Manifest) {
 	us.addUnits(set, m, m.FitUnits(), plan.Unit.FitShards)
 }
@@ -120,6 +122,7 @@ func (us *workUnitSet) addUnits(set plan.Set, m *plan.Manifest, n int,
 	shardsOf func(plan.Unit, *plan.Manifest) []plan.Shard) {
 	hasHolders := m.HasHolders()
 	for i := range n {
+		// ShardRows is the number of rows in a shard of a dataset of that size.
 		us.push(set, i, int64(len(shardsOf(plan.Unit{Number: i}, m)))*plan.ShardRows(m.Rows)).contiguous = hasHolders
 	}
 }
@@ -260,7 +263,8 @@ func (us *workUnitSet) takeBack(u *workUnit) {
 func (us *workUnitSet) evaluated(u *workUnit, s *metric.Summary) {
 	us.finish(u)
 	u.summary = s
-	// Merging into an empty summary tests whether s is well-formed. If it is not, merge reports the error later.
+	// Merging into an empty summary tests whether s is well-formed. If it is not, merge reports the error later. Bits
+	// is how many leading bits of a score name its bin, and must be the same in both.
 	if len(s.Scores.Images) == 0 || (&metric.Summary{Bits: s.Bits}).Merge(s) != nil {
 		return
 	}
@@ -271,6 +275,7 @@ func (us *workUnitSet) evaluated(u *workUnit, s *metric.Summary) {
 // failed reassigns a unit after a transient error. Otherwise it returns the error that fails the job.
 func (us *workUnitSet) failed(u *workUnit, err error) error {
 	u.failures++
+	// Errors of the data, of the model or of memory are not transient, since they would recur on any trainer.
 	if !isTransient(err) || u.failures >= us.limits.Tries {
 		return us.errorAt(u.node, err)
 	}
@@ -302,8 +307,9 @@ func (us *workUnitSet) merge(d *jobData) (map[plan.Set]*metric.Summary, error) {
 	sums := map[plan.Set]*metric.Summary{}
 	for _, u := range us.list {
 		if sums[u.Set] == nil {
-			// NewSummary is given the size of the whole dataset. Expanded counts the copies of rows whose weights are
-			// counts, and RowsOf says which rows a set with class weights stands for.
+			// NewSummary chooses its Bits from the size of the whole dataset, as the trainers have: beyond 2²⁰ rows the
+			// bins are coarser. Expanded counts the copies of rows whose weights are counts, and RowsOf says which rows
+			// a set with class weights stands for.
 			rows := d.train.Expanded().Rows
 			if d.plan.RowsOf(u.Set) == plan.SetTest {
 				rows = d.test.Rows

@@ -65,6 +65,7 @@ func (sc *Scanner) assemble(ctx context.Context, splits []plan.Split, all *unitS
 		labels.Merge(&all.Labels, func(l plan.Label) (int, int64) {
 			return splits[l.File].File, splits[l.File].Line + l.Line
 		})
+		// If there are too many distinct labels, Labels is empty and MoreLabels is set. Least is the smallest label.
 		m.Labels = labels.Sorted()
 		m.MoreLabels = labels.More
 		m.Least = labels.Least
@@ -75,13 +76,17 @@ func (sc *Scanner) assemble(ctx context.Context, splits []plan.Split, all *unitS
 
 // completeManifest adds the shards, the warnings and the columns to a manifest that has its splits.
 func (sc *Scanner) completeManifest(ctx context.Context, m *plan.Manifest) (*ScanResult, error) {
+	// The locator finds the split and the place of a row, given its number in the dataset.
 	locator, err := sc.newRowLocator(m)
 	if err != nil {
 		return nil, err
 	}
 	m.Shards = plan.CutShards(m.Rows)
+	// Classes are the names of the labels 0, 1 and so on. They are nil if labels are numbers, or the transform names
+	// them.
 	m.Classes = sc.decoder.Classes
 	m.Warnings = append(m.Warnings, sc.schema.warnings()...)
+	// UnmatchedKeys are the keys of data.label.map that no row has.
 	m.Warnings = append(m.Warnings, datastats.UnmatchedKeys(sc.source.Labels, sc.decoder.UnmatchedKeys())...)
 	m.Warnings = append(m.Warnings, sc.listing.warnOfEmptyPartitions(m)...)
 	// These record which data was read: the version of a Delta or Iceberg table, the range of key=value directories,
@@ -101,6 +106,7 @@ func (sc *Scanner) rescan(ctx context.Context, splits []plan.Split, scans []rowi
 	for i, s := range scans {
 		byID[splits[i].SplitID] = s
 	}
+	// finalSplits replaces the splits of each such file by a single one, whose new ID has no scan yet.
 	splits = sc.listing.finalSplits(splits, func(id plan.SplitID) *fileheader.Header { return byID[id].Header })
 	scans = make([]rowindex.Scan, len(splits))
 	var again []int // the final splits that have no scan yet
@@ -130,7 +136,8 @@ func (l *Listing) addSplits(m *plan.Manifest, scans []rowindex.Scan) []*filehead
 	for i, scan := range scans {
 		s := &m.Splits[i]
 		f := &m.Files[s.File]
-		// The first split of a file begins the file's entry.
+		// The first split of a file begins the file's entry. Stored is the file's size on disk, Quotes its csv quoting
+		// style, and Header its index in m.Headers.
 		if s.Part == 0 {
 			*f = plan.File{Path: l.files[s.File].Path, Stored: l.files[s.File].Stored,
 				HeaderCRC32C: scan.Header.CRC, Quotes: uint8(scan.Quotes), Header: distinct.Add(scan.Header)}
@@ -139,6 +146,8 @@ func (l *Listing) addSplits(m *plan.Manifest, scans []rowindex.Scan) []*filehead
 		}
 		s.Rows = scan.Rows
 		s.Line = lines
+		// A trainer that decodes the split again compares this hash of its header and rows, to detect that the file has
+		// changed.
 		s.Digest = scan.Digest()
 		s.Holder = scan.Holder
 		lines += scan.Lines

@@ -55,6 +55,8 @@ func (l *Listing) Divide(ctx context.Context) (*plan.Manifest, error) {
 		parts[large[i]], byRows[large[i]] = l.partsOf(ctx, f, int((f.Stored+size-1)/size), exceedsShare)
 		return nil
 	})
+	// Table, Window and Pin record which data was listed: the version of a Delta or Iceberg table, the range of
+	// key=value directories, and an identifier of the files that were chosen among those.
 	m := &plan.Manifest{Table: l.lake.PlanVersion(), Window: l.Window(), Pin: l.partitions.pin}
 	for i, f := range l.files {
 		m.Files = append(m.Files, plan.File{Path: f.Path, Stored: f.Stored})
@@ -87,6 +89,7 @@ func (l *Listing) partsOf(ctx context.Context, p *location.File, wanted int,
 		return 1, false
 	}
 	defer f.Close() // read only
+	// The codec is the compression of the whole file. A compressed file can only be decoded from its start.
 	if codec == nil {
 		codec, err = p.DetectCodec(f)
 	}
@@ -98,7 +101,9 @@ func (l *Listing) partsOf(ctx context.Context, p *location.File, wanted int,
 		// request each. InOrder and ByRuns say that a trainer will train on long stretches of consecutive rows.
 		mayCutGroups := exceedsShare && p.Object == nil && (l.source.InOrder || l.source.ByRuns)
 		return decoder.ParquetParts(ctx, f, l.policy, wanted, mayCutGroups)
-	case !l.format.HasLines() || l.where != nil: // filtered text is rewritten
+	// Only text with a row on each line can be cut at any line. Text that data.where filters is rewritten, so it is not
+	// divided either.
+	case !l.format.HasLines() || l.where != nil:
 		return 1, false
 	}
 	// Text cannot be read from an arbitrary line on if its beginning has quotes, which may enclose newlines, or if it
@@ -124,6 +129,7 @@ func (l *Listing) finalSplits(splits []plan.Split, headerOf func(plan.SplitID) *
 		for n < len(splits) && splits[n].File == splits[0].File {
 			n++
 		}
+		// Fits is false for a nil header, and for a file that was read with another separator.
 		if slices.ContainsFunc(splits[:n], func(s plan.Split) bool { return !headerOf(s.SplitID).Fits(separator) }) {
 			all = append(all, plan.Split{SplitID: plan.SplitID{File: splits[0].File, Parts: 1, Separator: separator}})
 		} else {

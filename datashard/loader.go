@@ -45,7 +45,7 @@ type Loader struct {
 	// memoryCache has parsed rows by the number of their block, which is some consecutive shards: see blocks.go.
 	memoryCache    *rowcache.Cache
 	diskCache      BlockCache // has the same blocks; nil for none
-	folds          *foldCache // has the folds of loaded shards under data.split
+	folds          *foldCache // by loaded shard, the part of data.split that each row falls in (its fold)
 	contentKey     string     // the hash of all that the blocks depend on
 	shardsPerBlock int        // a power of two
 	bypassCache    bool       // the memory cache would not pay, as when few of the blocks fit into it
@@ -85,6 +85,7 @@ func (sc *Scanner) Loader(ctx context.Context, m *plan.Manifest, t *DecodedTrans
 	if err := l.bindParsers(); err != nil {
 		return nil, err
 	}
+	// This sets the fields of the memory cache, given the desired size of a block.
 	l.sizeCache(sc.listing.sizes.Block)
 	l.contentKey = l.computeContentKey()
 	sc.shareCaches(l)
@@ -144,6 +145,8 @@ func (l *Loader) bindParsers() error {
 			l.source.Path, l.source.Format, fitted)
 	}
 	r := l.schema.newRowParser(l.manifest)
+	// bind finds the columns that the transform reads. If one is missing, unreadHint names the fields that were
+	// skipped, and why.
 	if err := r.bind(l.transform); err != nil {
 		return fmt.Errorf("%s: %w%s", l.source.Path, err, l.schema.unreadHint())
 	}

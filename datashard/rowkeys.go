@@ -46,6 +46,8 @@ func (r *BatchReader) ReadKeys(ctx context.Context, first int64, keys []RowKey) 
 func (r *BatchReader) keysOfFeatures(keys []RowKey, run rowRun) error {
 	rows := &r.batch.Features
 	rows.Reset()
+	// This parses the run into rows. The nils are an empty list of bad rows to append to, and no collector of
+	// statistics.
 	bad, err := r.featureParser.appendRun(rows, nil, run, nil)
 	if err != nil {
 		return err
@@ -67,6 +69,8 @@ func (r *BatchReader) keysOfFeatures(keys []RowKey, run rowRun) error {
 // reads the text only once.
 func (r *BatchReader) keysOfCells(keys []RowKey, run rowRun) error {
 	p := r.featureParser
+	// The applier computes the model's features, and Want lists the positions of the columns that it reads. r.keep has
+	// those of the kept columns. parseCells fills p.table with the wanted columns, in that order.
 	inputs := r.featureParser.applier.Want()
 	want := slices.Clone(inputs)
 	for _, column := range r.keep {
@@ -80,6 +84,7 @@ func (r *BatchReader) keysOfCells(keys []RowKey, run rowRun) error {
 	if len(p.table.Bad) > 0 {
 		return param.Errorf(param.Invalid, "%s", badRowMessage(run.badRow(&p.offsets, p.table.Bad[0])))
 	}
+	// The run must have as many rows as the scan has found there.
 	if err := run.checkRows(p.table.Rows); err != nil {
 		return err
 	}

@@ -40,9 +40,9 @@ import (
 // Schema describes the columns of a dataset, merged from the headers of all its files. It is immutable.
 type Schema struct {
 	source     *Source             // what is asked of the columns
-	policy     *columnuse.Policy   // that of the listing
+	policy     *columnuse.Policy   // decides which columns are read, under which names
 	listing    *Listing            // has the files
-	format     *format.Spec        // the format of the decoded rows
+	format     *format.Spec        // that of the decoded rows; listing.format is that of the files as stored
 	layouts    []*fileLayout       // by file: where it has the columns
 	distinct   []*fileLayout       // the layouts without repetitions, in the order of their first files
 	names      []string            // the raw columns or the vocabulary; nil for other sparse rows
@@ -54,8 +54,8 @@ type Schema struct {
 	separator  byte                // between the cells of csv and tsv
 	ffm        bool                // some files are in libffm format
 
-	speller     *table.Speller  // of the needed columns, including Source.Spellings
-	exactFields map[string]bool // the folded names of jsonl fields that match only as they are spelled
+	speller     *table.Speller  // maps a name that differs only in case to that of a needed column
+	exactFields map[string]bool // the case-folded names of jsonl fields that match only as they are spelled
 	unsureWords bool            // the order of the vocabulary is a guess, as in bow.Vocabulary.Unsure
 	allWords    int             // the size of a vocabulary that has more words than the documents declare, or 0
 }
@@ -70,6 +70,7 @@ func (s *Schema) Kinds() map[string]string { return s.kinds }
 func (s *Schema) allKinds() map[string]string {
 	all := map[string]string{}
 	for _, l := range s.distinct {
+		// Dropped has the kinds of a file's columns that are not read.
 		maps.Copy(all, l.Dropped)
 	}
 	kinds := s.KindsWithLevels()
@@ -82,7 +83,8 @@ func (s *Schema) allKinds() map[string]string {
 
 // KindsWithLevels is Kinds, in which the columns of pandas' categorical dtype have the kind cell.OfLevels.
 func (s *Schema) KindsWithLevels() map[string]string {
-	// Jobs with data rules older than DecimalStrings do not tell these columns from other strings.
+	// The data rules are a version number that a job or model records, so that later releases read its data in the same
+	// way. Rules older than DecimalStrings do not tell these columns from other strings, whose kind is AsCategory.
 	if len(s.unpacked.Categorical) == 0 || !s.policy.Rules().Has(compat.DecimalStrings) {
 		return s.kinds
 	}
@@ -110,7 +112,8 @@ func (s *Schema) Commas() bool { return s.separator == ',' }
 // FolderKeys returns how many of the columns, the last ones, are partition keys.
 func (s *Schema) FolderKeys() int { return s.keyColumns }
 
-// HasNull reports whether the format of the files can mark a value as missing, which csv and tsv cannot.
+// HasNull reports whether the format of the files can mark a value as missing, which csv and tsv cannot. They are the
+// formats with Quotes.
 func (s *Schema) HasNull() bool { return !s.listing.format.Quotes }
 
 // Sparse reports whether the rows are sparse features, rather than raw columns.
@@ -161,6 +164,7 @@ func (s *Schema) IsCategorical(column string) bool {
 // hashedColumns returns the number of columns if the parser hashes feature ids, and otherwise 0.
 func (s *Schema) hashedColumns() int64 {
 	switch {
+	// Vowpal Wabbit text names its features, so they are always hashed. The number of bits sets the number of columns.
 	case s.format.Name == "vw":
 		return param.HashedColumns(s.policy.VWBits())
 	case s.format.Name == "libsvm" && s.source.Spec.Hash != nil:
@@ -175,14 +179,17 @@ func (s *Schema) compilePlan() (err error) {
 	if s.source.Fitted != nil || s.source.Like != nil {
 		return nil
 	}
+	// spec has the job's settings for features. For test data, it leaves out the ignored columns that are not there.
 	spec := s.policy.SpecFor(s.names)
 	if s.Wide().Vector != "" {
+		// The reader of a wide vector has already picked the label and the features by name, and yields sparse rows.
 		spec = spec.ForWideVector()
 	}
 	if s.plan, err = datastats.Compile(spec, s.names, s.format.Sparse, s.hashedColumns() > 0); err != nil {
 		if s.isMisspelling(err) {
 			return param.Errorf(param.Invalid, "%s: %w", s.source.Path, err)
 		}
+		// The hints list the columns of unsupported types and the skipped jsonl fields, which may be the missing ones.
 		return param.Errorf(param.Invalid, "%s: %w%s", s.source.Path, err, s.unpacked.Hint()+s.unreadHint())
 	}
 	return nil
@@ -198,7 +205,8 @@ func (s *Schema) isMisspelling(err error) bool {
 	})
 }
 
-// checkSelected rejects selected columns that are not there.
+// checkSelected rejects a name in Source.Select, the list of the columns to read, that is neither a column nor a
+// vector. widestOf returns the layout with the most columns.
 func (s *Schema) checkSelected() error {
 	names := s.names
 	if s.Wide().Vector != "" {
@@ -224,8 +232,8 @@ func (s *Schema) Spelling(name string) string {
 	return table.NewSpeller(s.names, nil).Of(name)
 }
 
-// columnIndex returns the position of a column for rowParser.parseCells, or -1. The only column of libsvm text is its
-// qid.
+// columnIndex returns the position of a column for rowParser.parseCells, or -1. The only cells of a wide vector's rows
+// are the kept ones. The only column of libsvm text is its qid, the query that a row belongs to.
 func (s *Schema) columnIndex(name string) int {
 	switch {
 	case !s.format.Sparse:

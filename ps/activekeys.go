@@ -20,7 +20,8 @@ type activeKeys struct {
 	penalized     int      // how many of the active keys are regularized; they come first
 }
 
-// activate sets the active parameters, nil for the whole span, and takes ownership of the slice.
+// activate sets the active parameters, nil for the whole span, and takes ownership of the slice. The set is then final,
+// unless the caller makes it extensible again.
 func (h *activeKeys) activate(keys []uint32) {
 	h.extensible = false
 	h.keys = nil
@@ -87,6 +88,8 @@ func (h *activeKeys) contains(offsets []uint32) bool {
 func (h *activeKeys) gather(dst, values []float32, offsets []uint32) {
 	switch m := len(offsets); {
 	case h.keys == nil:
+		// All keys are active, so offsets are places. The layout is that of n keys, of which each is a column of its
+		// own.
 		columnLayout{h.n, 1}.gather(dst, values, offsets)
 	case slices.Equal(offsets, h.keys):
 		copy(dst, values)
@@ -111,7 +114,7 @@ func (h *activeKeys) gather(dst, values []float32, offsets []uint32) {
 }
 
 // expand takes slot-major values for a subset of the active keys, and returns values for all active keys, with zeros
-// for those not in offsets.
+// for those not in offsets. The offsets must ascend, and all must be active.
 func (h *activeKeys) expand(values []float32, offsets []uint32, slots int) []float32 {
 	m := len(offsets)
 	if m == h.n {

@@ -67,6 +67,7 @@ type DenseState struct {
 func (s *DenseState) Read(dst []float32, offsets []uint32, _ bool) {
 	if len(offsets) > 0 {
 		weights := s.Solver.Weights()
+		// With one key in each column, this sets dst[i] to weights[offsets[i]].
 		columnLayout{len(weights), 1}.gather(dst, weights, offsets)
 	}
 }
@@ -92,8 +93,8 @@ func (s *DenseState) Floats(p *Push) []float32 {
 	return p.Change[:floats]
 }
 
-// Apply makes the next version from the sum of all workers' contributions. It copies the attachment before the
-// solver's step changes it.
+// Apply makes the next version from the sum of all workers' contributions. It copies the attachment before the solver's
+// step changes it. sum.Change has the summed words, and Release gives their memory back for reuse.
 func (s *DenseState) Apply(sum *Push) {
 	defer sum.Release()
 	pieces := s.Solver.Attachment()

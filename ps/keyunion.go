@@ -49,7 +49,7 @@ type keyUnion struct {
 	keys   []uint32    // their union, which is the key list of the sum
 	places [2][]uint32 // for each of inputs, the positions of its elements in keys
 	spare  []float32   // memory for the sum, or nil while that is in use
-	used   bool        // the current round has needed this union
+	used   bool        // the current pass has needed this union; otherwise the roundCollector drops it
 }
 
 // add returns the sum of two contributions. Each has slots float32s for each of its keys, followed by equally many
@@ -65,10 +65,11 @@ func (u *keyUnion) add(left, right *Push, slots int) (change []float32, done fun
 	u.spare = nil
 	for side, p := range [2]*Push{left, right} {
 		for s, m := 0, len(p.Offsets); s < slots; s++ {
+			// This adds slot s of the side's i-th key to that of the key at places[side][i] in the sum.
 			linalg.ScatterAdd(change[s*n:(s+1)*n], u.places[side], p.Change[s*m:(s+1)*m])
 		}
 	}
-	// The scalars are float64s, each stored as two words.
+	// The scalars are float64s, each stored as two float32 words. The 0 says that no plain float32s precede them.
 	linalg.AddMixed(change[n*slots:], right.Change[len(right.Offsets)*slots:], 0)
 	return change, func() { u.spare = change }
 }

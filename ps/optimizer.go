@@ -52,6 +52,8 @@ type optimizerSolver struct {
 // NewState implements FullBatch.
 func (p OptimizerMethod) NewState(spec Spec) State {
 	t := &optimizerSolver{FullBatchOptimizer: p.New(), terms: p.Terms(), lowest: spec.Span.Lo}
+	// With false, the state stores only the keys that workers list in the first pass. The solver shares its set of
+	// keys.
 	state := NewSparseState(spec, t, false).(*solverState)
 	t.activeKeys = &state.activeKeys
 	return state
@@ -71,6 +73,7 @@ func (t *optimizerSolver) Sums(round param.Round) SumLayout {
 	}
 	task := t.Task()
 	exact := task == param.Hessian || task.Folds() > 0 || task.KeysPerWeight() > 0
+	// Pushed is the number of floats for each key, which for a whole Hessian grows with the number of keys.
 	return SumLayout{PerKey: task.Pushed(t.span), Scalars: 2 + 4*task.Folds(), AllKeys: exact}
 }
 
@@ -95,6 +98,7 @@ const keysPerTask = 1 << 12
 // partialSums returns the range's partial sums of the terms.
 func (t *optimizerSolver) partialSums() []float64 {
 	some := make([][]float64, max(1, (t.n+keysPerTask-1)/keysPerTask))
+	// 4*t.n estimates the work, which only decides how many goroutines are used.
 	parallel.Do(len(some), 4*t.n, func(i int) {
 		some[i] = t.partialSumsBetween(t.boundary(i*keysPerTask), t.boundary((i+1)*keysPerTask))
 	})
@@ -139,6 +143,8 @@ func (t *optimizerSolver) partialSumsBetween(from, to leafBoundary) []float64 {
 	for lo, hi := from.place, 0; lo < to.place; lo = hi {
 		at := t.offset(lo) / optim.LeafKeys
 		hi = t.scanTo(lo, (at+1)*optim.LeafKeys)
+		// The optimizer sets leaf to the terms of the places lo to hi-1. The tree numbers the leaves of the whole
+		// model, of which first is the range's first, and Skip accounts for the empty ones since the last.
 		t.Sum(leaf, lo, hi)
 		sum.Skip(first+next, first+at)
 		sum.Add(first+at, leaf)

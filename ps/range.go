@@ -31,13 +31,14 @@ type Range struct {
 	async      *asyncClocks    // tracks the round of each worker in SSP and ASP
 	parameters parameterStore
 
-	workers  workerTable // the workers' terms and held pulls
+	workers  workerTable // the workers' terms, and their pulls that wait for a later version
 	total    LossTally   // the rows and loss of all contributions that were applied
 	tallies  []LossTally // total as it was at the end of each epoch
 	progress progressLog // the progress of a full-batch method, for display
 	updates  updateLog   // the updates that the driver has yet to send to the replica
 
-	// lastFullSnapshot is the version at which Freeze last froze all columns. A delta snapshot has the changes since.
+	// lastFullSnapshot is the version at which Freeze last took a snapshot of all parameters. A delta snapshot, which
+	// is what an incremental checkpoint stores, has only the changes since.
 	lastFullSnapshot param.Version
 }
 
@@ -66,6 +67,7 @@ func (r *Range) Tallies() []LossTally { return r.tallies }
 
 // L2 returns the current L2 regularization strength of a method that can choose it, and 0 for others.
 func (r *Range) L2() float64 {
+	// stateOf returns the state of a full-batch method, and nil under a mini-batch optimizer.
 	if state, ok := stateOf(r.parameters).(interface{ L2() float64 }); ok {
 		return state.L2()
 	}
@@ -108,6 +110,7 @@ func (r *Range) Fence(w param.Worker, term param.Term) (next param.Round, refuse
 func (r *Range) next(w param.Worker) param.Round {
 	switch {
 	case r.async != nil:
+		// A worker's clock is the number of rounds that it has contributed to.
 		return r.async.clocks[w]
 	case r.round.contributed[w]:
 		return param.Round(r.version) + 1

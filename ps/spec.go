@@ -86,6 +86,7 @@ const (
 
 // Validate checks the preconditions of NewRange. The error is Invalid.
 func (s Spec) Validate() error {
+	// Each of rule and fullBatch is nil unless Method is of that kind.
 	rule := s.rule()
 	fullBatch := s.FullBatch()
 	most := param.Key(MaxKeys)
@@ -113,6 +114,8 @@ func (s Spec) Validate() error {
 		return s.errorf(param.Invalid, "only a full-batch method has rounds that relay sums")
 	case fullBatch != nil && s.Mode != BSP:
 		return s.errorf(param.Invalid, "a full-batch method needs synchronous rounds, not mode %d", s.Mode)
+	// A bounded policy limits memory: it stores a column only once enough contributions have touched it (admission), or
+	// resets one that none has touched for some rounds (expiry).
 	case s.Admission.bounded() && (s.Mode != BSP || s.Dense || rule == nil || !rule.Lazy()):
 		return s.errorf(param.Invalid, "feature admission and expiry require synchronous rounds and sparse updates")
 	case s.Mode < BSP || s.Mode > ASP:
@@ -154,6 +157,7 @@ func (s Spec) checkOffsets(w param.Worker, offsets []uint32) error {
 
 // checkValues returns an Invalid error unless the number of values and rows of a contribution suit the update rule.
 func (s Spec) checkValues(p *Push) error {
+	// pushed is the number of floats that a worker sends for each key. Change has them for all columns in Offsets.
 	pushed := s.rule().Pushed()
 	switch {
 	case len(p.Change) != len(p.Offsets)*s.Width*pushed || p.Rows < 0:
@@ -182,6 +186,7 @@ func (s Spec) keysOf(offsets []uint32) int {
 	return len(offsets) * s.Width
 }
 
+// layout returns what maps a column to its places in the range's arrays, which have one slot of all keys after another.
 func (s Spec) layout() columnLayout { return columnLayout{s.Span.Len(), s.Width} }
 
 // penalized returns the number of leading keys that are regularized.

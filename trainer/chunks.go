@@ -66,6 +66,8 @@ func (d *fullBatchDriver) pullChunks(ctx context.Context, method ChunkPuller, pr
 		}
 	}
 	complete := err == nil
+	// The time before the first pull is accounted as reading, which is what Select does with the rows. That between two
+	// pulls is computing.
 	for ended := reading; complete && len(chunks) > 0; ended = computing {
 		// Pull up to and including the next chunk that has a computation, or all that are left.
 		n := cmp.Or(1+slices.IndexFunc(chunks, func(c Chunk) bool { return c.Then != nil }), len(chunks))
@@ -73,6 +75,7 @@ func (d *fullBatchDriver) pullChunks(ctx context.Context, method ChunkPuller, pr
 		complete, err = d.receiveChunks(ctx, chunks[:n])
 		enter(pulling, false)
 		if then := chunks[n-1].Then; complete && then != nil {
+			// compute marks the trainer as busy meanwhile, so that a long computation is not taken for a stall.
 			d.host.compute(then)
 		}
 		chunks = chunks[n:]
@@ -137,6 +140,7 @@ func (d *fullBatchDriver) receiveChunks(ctx context.Context, chunks []Chunk) (co
 				}
 			}
 		case r := <-d.replies:
+			// A push that has failed ends its member, which changes the group.
 			if _, changed := d.handleReply(r); changed {
 				return false, nil
 			}

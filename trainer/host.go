@@ -134,7 +134,8 @@ type Host struct {
 	ranges *Partitioner
 	// memory decides how much runs at a time, and refuses rounds that do not fit.
 	memory *memoryBudget
-	// reader reads the parameters for evaluator and for a Scorer.
+	// reader reads the parameters for evaluator, and for a Scorer, which measures the model on the next rows of a
+	// stream.
 	reader *modelReader
 	// evaluator computes the metrics.
 	evaluator *evaluator
@@ -223,7 +224,8 @@ func newHost(config Config, budget *rowstore.Budget) *Host {
 	h.reader = &modelReader{config: &h.config, ranges: h.ranges, memory: h.memory}
 	h.memory.evaluationBytes = h.reader.evaluationBytes
 	h.evaluator = &evaluator{config: &h.config, data: h.data, reader: h.reader, memory: h.memory, compute: h.compute}
-	// Assume the largest possible batch until admitBatch has seen a real one.
+	// The pool of mini-batches is limited to what the memory holds. It assumes the largest possible batch until
+	// admitBatch has seen a real one.
 	largestBatch := h.memory.batchBytes(h.memory.maxBatchKeys(), config.Plan.Job.Run.Batch)
 	h.blocks = &blockPool{limit: h.memory.blockLimit(largestBatch)}
 	h.goroutines.OnPanic = config.OnPanic
@@ -261,6 +263,7 @@ func (h *Host) Assign(ctx context.Context, w param.Worker, term param.Term, star
 	h.mu.workers[w] = r
 	until = min(until, h.config.Plan.Rounds)
 	if h.config.Plan.Job.Method().FullBatch() {
+		// This hands the worker to the fullBatchDriver, and starts that if there is none.
 		h.joinLocked(GroupMember{ID: w, Term: term, Round: start, Until: until}, r)
 		return
 	}
@@ -280,6 +283,7 @@ func (h *Host) Release(w param.Worker, term param.Term, until param.Round) {
 		}
 		r.leaveNow.Store(true)
 		if h.mu.driver != nil {
+			// The driver may be waiting for replies. This has it look for the members that are to leave.
 			h.mu.driver.releasing.Store(true)
 			h.mu.driver.wake()
 		}
@@ -299,7 +303,8 @@ func (r *activeWorker) leaves(round param.Round) bool {
 	return r.leaveNow.Load() || at > 0 && round >= at
 }
 
-// Revoke ends all workers of terms below the floor, without a report.
+// Revoke ends all workers of terms below the floor, without a report. The coordinator raises the floor with a rollback,
+// after which all workers have higher terms.
 func (h *Host) Revoke(floor param.Term) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -36,8 +36,8 @@ func isSampled(row int64, share float64) bool {
 	return float64(linalg.Mix(uint64(row)+1)>>11) < share*(1<<53)
 }
 
-// addResiduals predicts the sampled rows of a set, and adds them to sum.Residuals. It leaves out rows without weight,
-// and predictions that are not finite.
+// addResiduals predicts rows, which the caller has sampled from a set with isSampled, and adds their predictions and
+// labels to sum.Residuals. It leaves out rows without weight, and predictions that are not finite.
 func (e *evaluator) addResiduals(ctx context.Context, sum *metric.Summary, model evaluationModel, set plan.Set,
 	rows *batch.CSR) error {
 	if rows.Rows() == 0 {

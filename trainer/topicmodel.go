@@ -16,7 +16,8 @@ import (
 // them to evaluate rows, and a Finisher to convert the servers' parameters to those of the saved model, as from counts
 // to probabilities.
 
-// pulledKeyBytes is the memory for a parameter of a batch: readKeyBytes, and its offset in the request.
+// pulledKeyBytes is the memory for a parameter of a batch. readKeyBytes counts a float32 in the response and one in the
+// joined result, and the 4 its offset in the request.
 const pulledKeyBytes = readKeyBytes + 4
 
 // inParts reports whether the job's model is of a kind that may be larger than the memory, as topic models are.
@@ -25,6 +26,7 @@ func (r *modelReader) inParts() bool { return r.config.Plan.Job.Model.About().In
 // topicBatchColumns returns how many distinct columns a batch may have. They take at most a tenth of the memory.
 // However much there is, a batch has no more parameters than the largest other model that is read whole.
 func (r *modelReader) topicBatchColumns() int {
+	// That is 2²⁴ parameters. A memory limit of 0 means that there is none.
 	keys := int64(maxWholeModelKeys)
 	if r.memory.limit > 0 {
 		keys = min(keys, r.memory.limit/10/pulledKeyBytes)
@@ -53,6 +55,8 @@ func (r *modelReader) holdsTopics() bool {
 func (r *modelReader) sumColumns(ctx context.Context, e *evaluationModel) (err error) {
 	p := r.config.Plan
 	read := func(columns []uint32) ([]float32, error) { return r.readValues(ctx, columns) }
+	// scan reads all columns from the servers, a run at a time, when it is called. A ColumnSummer is replaced by a
+	// model that knows its sums. For a Finisher, e.finish then converts the parameters of each batch.
 	scan := ScanColumns(p.Train.Columns, p.Width, read)
 	switch model := e.Model.(type) {
 	case ColumnSummer:

@@ -13,7 +13,7 @@ import (
 
 // leadership is this coordinator's role in its Raft group. The lock guards it.
 type leadership struct {
-	leader  func() (bind string, self bool) // Config.Leader
+	leader  func() (bind string, self bool) // returns the leader's address, or "", and whether it is this coordinator
 	standby bool                            // another coordinator leads, or this one has not recovered the jobs yet
 	// term counts the calls of Lead. Code that has released the lock compares it to notice an election meanwhile. It is
 	// not Raft's term.
@@ -46,6 +46,8 @@ func (s *Server) Lead(commit CommitFunc) {
 		return
 	}
 	s.lead.standby = true
+	// This ends all sessions of nodes, forgets the pending removals of ended jobs, and drops all jobs from memory
+	// without ending them.
 	s.members.resetLocked()
 	s.retention.resetLocked()
 	s.driver.resetLocked()
@@ -54,12 +56,16 @@ func (s *Server) Lead(commit CommitFunc) {
 // recoverJobs loads the stored jobs and continues them, if this coordinator is still the leader.
 func (s *Server) recoverJobs(term int) {
 	jobs := s.store.load()
+	// The roster is the stored list of nodes, from which the status shows the lost ones. A former member is shown as
+	// lost only if it does not register again within Limits.Takeover.
 	lost := s.store.loadRoster(s.config.Limits.Takeover)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.lead.term == term {
 		s.members.roster.lost = lost
-		s.clock = pausableClock{} // pauses from its time as a follower do not concern any job
+		// The clock leaves out the times in which this process was suspended. Those from its time as a follower concern
+		// no job, so it starts afresh.
+		s.clock = pausableClock{}
 		s.recoverJobsLocked(jobs)
 		s.lead.standby = false
 		s.lead.signalRecovered()
@@ -114,9 +120,12 @@ func (s *Server) commitChange(ctx context.Context, changeLocked func() error) er
 	panicked := s.catch("", func() { err = changeLocked() }) // a panic must not leave the lock held
 	s.mu.Unlock()
 	err = cmp.Or(panicked, err)
+	// replicated says that there is a Raft group. Without one, the change is stored in the background.
 	if err != nil || !s.replicated() {
 		return err
 	}
+	// This commits the pending changes of all jobs to the Raft log. With true, it includes the jobs that are backing
+	// off after a failed write.
 	err = s.writer.writeAll(true)
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -72,7 +72,8 @@ func (r *jobRecord) queued() bool { return r.machine.Phase() == coordinator.Queu
 // running reports whether the job has left the queue, and is not over.
 func (r *jobRecord) running() bool { return !r.over && !r.queued() }
 
-// count returns the number of active jobs for which a condition holds.
+// count returns the number of active jobs for which a condition holds. The active jobs are in the order of submission.
+// They include some that are over (have ended), such as those whose results are still to be delivered.
 func (t *jobTable) count(holds func(*jobRecord) bool) (n int) {
 	for _, r := range t.active {
 		n += linalg.OneIf(holds(r))
@@ -152,6 +153,8 @@ func (jd *jobDriver) startQueuedLocked(now time.Time) {
 			// If the job was requeued, these are the jobs that it has waited for, and the reason.
 			r.sharing.Rivals = nil
 			r.sharing.Reason = ""
+			// guardLocked turns a panic into the failure of this job alone. dispatchLocked then sends the orders and
+			// logs the events that the start has produced.
 			jd.guardLocked(r, func() { r.machine.Start(now) })
 			jd.jobs.noteStart(r)
 			jd.dispatchLocked(r)
@@ -166,7 +169,8 @@ func (t *jobTable) noteStart(r *jobRecord) {
 	}
 }
 
-// ownerShare holds the running and queued jobs of one token, for fair scheduling.
+// ownerShare holds the running and queued jobs of one token, for fair scheduling. It is unrelated to Placement.Share,
+// the fraction of a slot that one job takes.
 type ownerShare struct {
 	running int          // how many of its jobs in the pool run
 	started time.Time    // when its latest job started; zero if none has

@@ -44,12 +44,15 @@ func (ms *membership) membersLocked(now time.Time) (list []*parleyv1.MemberStatu
 	members := map[param.NodeID]*parleyv1.MemberStatus{}
 	for _, x := range ms.nodes.filter(isChecked) {
 		m := x.status(now)
+		// These are the failing connections because of which the node gets no work. A usable node has none.
 		m.Unreachable = ms.nodes.brokenLinks(x.member.Node)
 		list = append(list, m)
 		members[x.member.Node] = m
 	}
 	for _, r := range ms.jobs.active {
 		var holdings map[param.NodeID]coordinator.NodeAssignment
+		// Holdings has the workers, ranges and replicas (Copies) of this job on each node. If it panics, guardLocked
+		// fails only that job, and holdings stays nil.
 		ms.driver.guardLocked(r, func() { holdings = r.machine.Placement().Holdings() })
 		for node, h := range holdings {
 			// An unreachable server is still named as the place of its ranges, until the job has another one.
@@ -68,7 +71,8 @@ func withJobID[T param.Worker | param.RangeID](id param.JobID, numbers []T) []st
 	return buffer.Map(numbers, func(n T) string { return fmt.Sprintf("%s/%d", id, n) })
 }
 
-// status describes the node, without its work.
+// status describes the node, without its work. Bind is its advertised address, and Silent the seconds since its last
+// message. CertificateLate says that the renewal of its TLS certificate is overdue.
 func (x *session) status(now time.Time) *parleyv1.MemberStatus {
 	return &parleyv1.MemberStatus{
 		Node:            string(x.member.Node),

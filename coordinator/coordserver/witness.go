@@ -2,7 +2,8 @@ package coordserver
 
 // This file keeps a node whose heartbeats are stuck on a saturated link, as long as other nodes receive its data.
 // Server.tick finds the silent nodes, the coordinator names them in its acknowledgements, and each node says in its
-// next heartbeat when it last heard them. membership.leaseExpiredLocked then asks session.witnessed.
+// next heartbeat when it last heard them. membership.leaseExpiredLocked then asks session.witnessed. An acknowledgement
+// is the coordinator's reply to a heartbeat.
 //
 // A lease is how long a node may be silent before it counts as failed: by default 1.5 s for a trainer, and 13 s for a
 // node under load (loadedLease). A session's heartbeat.last is when the coordinator last had a message from the node,
@@ -32,6 +33,7 @@ const (
 // A node whose message is waiting to be handled is not silent.
 func (t *sessionTable) findSilent(now time.Time) {
 	t.silent = t.filter(func(x *session) bool {
+		// An idle node is one that had no work at its last heartbeat.
 		return !x.idle && now.Sub(x.heartbeat.last) > askAfter && !x.messagePending.Load()
 	})
 	slices.SortFunc(t.silent, func(a, b *session) int { return a.heartbeat.last.Compare(b.heartbeat.last) })
@@ -41,6 +43,8 @@ func (t *sessionTable) findSilent(now time.Time) {
 // isSuperseded reports whether a node has been restarted at its address. What others hear from there is its successor.
 func (t *sessionTable) isSuperseded(x *session) bool {
 	for _, y := range t.byNode {
+		// Bind is the address at which others reach a node. A restarted node has the same one, but a new name and
+		// session.
 		if y.member.Bind == x.member.Bind && y.heartbeat.last.After(x.heartbeat.last) {
 			return true
 		}
@@ -76,6 +80,8 @@ func (ms *membership) excuseSilentLocked(now time.Time) {
 	for _, x := range ms.nodes.silent {
 		if x.heardAt.Sub(x.heartbeat.last) > askAfter && x.witnessed(now, heardFor) {
 			for _, r := range ms.jobs.active {
+				// If the node has a part in the job, NoteBusy counts as a report of a computation in progress, so the
+				// job does not take its workers for stalled. guardLocked confines a panic to that job.
 				ms.driver.guardLocked(r, func() { r.machine.NoteBusy(now, x.member.Node) })
 			}
 		}

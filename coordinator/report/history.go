@@ -83,11 +83,15 @@ const (
 
 // Add takes the next event. A routine one, which each epoch may have, only adds to the curves.
 func (d *Digest) Add(e artifact.Event, routine bool) {
+	// A routine evaluation is the validation after an epoch. Any other, such as that of the final model, is no point of
+	// a curve.
 	if e.Epoch != nil && (e.Kind == artifact.EventEpoch || e.Kind == artifact.EventEvaluation && routine) {
 		for name, y := range e.Metrics {
 			if name == "loss" && e.Metrics["fold"] > 0 {
 				name = "search_loss"
 			}
+			// "rows" and "fold" describe the epoch, and measure nothing. An epoch event has no Set, so its curves have
+			// no prefix.
 			if name != "rows" && name != "fold" && !math.IsNaN(y) && !math.IsInf(y, 0) {
 				d.curve(strings.TrimPrefix(e.Set+"."+name, ".")).add(float64(*e.Epoch), y)
 			}
@@ -98,7 +102,8 @@ func (d *Digest) Add(e artifact.Event, routine bool) {
 	}
 }
 
-// Replay is Add for an event that was stored, which does not say whether it is routine.
+// Replay is Add for an event that was stored, which does not say whether it is routine. It counts as routine if it has
+// the metrics of an epoch, as opposed to those of the trained model.
 func (d *Digest) Replay(e artifact.Event) { d.Add(e, e.OfEpoch()) }
 
 // curve returns the curve with a name, which it creates if necessary.

@@ -17,8 +17,8 @@ type Stepper interface {
 	Local() bool
 	// Pulled returns the number of slots in the state that Learn gets. It is 1 unless steps are local.
 	Pulled() int
-	// Step takes one step for a sparse row whose loss has the derivative
-	// gradient with respect to its margin.
+	// Step takes one step for a sparse row, which has values at the keys index. gradient is the derivative of the row's
+	// loss with respect to its margin.
 	Step(state []float32, n int, index []uint32, values []float32, gradient float32)
 }
 
@@ -26,7 +26,8 @@ type Stepper interface {
 type AdaptiveStepper interface {
 	// LearnRows takes a step for each row, and replaces the state by its change. offsets, index and values are those of
 	// the round's batch.Block. gradient returns the derivative of row i's loss at a margin, and typical is the square
-	// of a typical derivative, or 0.
+	// of a typical derivative, or 0. The block is the worker's mini-batch: row i has the elements offsets[i] to
+	// offsets[i+1]-1 of index, its keys, and of values.
 	LearnRows(state []float32, offsets, index []uint32, values []float32, round int64, typical float64,
 		gradient func(i int, margin float64) float32)
 }
@@ -34,7 +35,7 @@ type AdaptiveStepper interface {
 // Model learns (learn.go, fullbatch.go) and predicts (predict.go). It holds no parameters: trainers pass in those that
 // they have pulled. Any number of goroutines may use it at once.
 type Model struct {
-	loss    *objective.Objective // the exact loss and its link, for mini-batches, metrics and predictions
+	loss    *objective.Objective // the exact loss, and the link that turns a margin into a prediction
 	smooth  objective.Function   // the loss, smoothed if necessary, for full-batch sums
 	step    Stepper              // nil if workers contribute gradients instead of local steps
 	scratch sync.Pool            // *[]float32 buffers for a copy of the pulled state
@@ -43,6 +44,8 @@ type Model struct {
 // New returns a model for a loss with one margin per row. Learn takes local steps with the rule, or computes gradients
 // if the rule is nil or not local.
 func New(loss *objective.Objective, rule Stepper) *Model {
+	// Full-batch solvers need a second derivative, which a loss with a corner, such as hinge, lacks there. Smoothed
+	// returns the form of the loss that they use. Sharpen and Smooth replace its default settings.
 	m := &Model{loss: loss, smooth: loss.Smoothed(objective.Smoothing{})}
 	if rule != nil && rule.Local() {
 		m.step = rule

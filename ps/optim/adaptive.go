@@ -87,6 +87,8 @@ func (r normalizedAdaGrad) LearnRows(state []float32, offsets, index []uint32, v
 	for i := range rows {
 		index, values := index[offsets[i]:offsets[i+1]], values[offsets[i]:offsets[i+1]]
 		rate := r.rate / accumulatorUnitRoot * r.decay(float64(round)+float64(i)/float64(rows))
+		// ScaledDot is the row's margin. With g for the derivative times x_j, ScatterScaled adds g² times the key's
+		// Scale to its accumulator, and then subtracts rate·g/(√a_j + ε) from its weight.
 		linalg.ScatterScaled(keys, index, values, gradient(i, linalg.ScaledDot(index, values, keys)), float32(rate),
 			adaptiveEpsilon)
 	}
@@ -101,6 +103,7 @@ func (r normalizedAdaGrad) LearnRows(state []float32, offsets, index []uint32, v
 // all values, up to 1.
 func (s *learnScratch) raiseSmallScales(values []float32, rows int) {
 	const few = 4 // up to so many values, their maximum is not trusted
+	// From this size on, findRare marks the keys with so few values as rare, and they share a scale.
 	if rows >= few*rareColumnRatio {
 		return
 	}
@@ -205,6 +208,8 @@ func (r normalizedAdaGrad) BeginFactors(state []float32, n, rank int, offsets, i
 	squares := state[n : 2*n]
 	scales := make([]float32, n/width)
 	density := float64(len(index)) / float64(max(1, rows)) / accumulatorUnit
+	// scales gets each column's s_j². BeginFactors then sets the accumulators that are still 0 to s_j² times its fourth
+	// argument for a weight, and times its fifth for a factor.
 	linalg.MaxSquares(scales, index, values)
 	linalg.BeginFactors(squares, scales, width, float32(typical*density), float32(factorWarmup*typical*density))
 	root := math.Sqrt(density) // scales gradients, so that accumulators grow by density times their square
@@ -213,6 +218,8 @@ func (r normalizedAdaGrad) BeginFactors(state []float32, n, rank int, offsets, i
 		bias := offsets[i+1] - 1
 		rate := float32(r.rate / accumulatorUnitRoot / root * r.decay(float64(round)+float64(i)/float64(rows)))
 		gradient = float32(float64(gradient) * root)
+		// This is an AdaGrad step on the weights and factors of the row's columns. The bias takes one only on its
+		// weight.
 		linalg.FactorsAdaGrad(weights, squares, index[lo:bias], values[lo:bias], sums, gradient, rate, adaptiveEpsilon)
 		key := [1]uint32{index[bias] * uint32(width)}
 		linalg.ScatterAdaGrad(weights, squares, key[:], values[bias:bias+1], gradient, rate, adaptiveEpsilon)
@@ -225,12 +232,15 @@ func (r normalizedAdaGrad) BeginFactors(state []float32, n, rank int, offsets, i
 // src is the state before the round, change the sum of the workers' changes, and touched[i] the number of workers that
 // touched key i. The first penalized keys are divided by 1 + amount·f²·p.shares[m]/√a_j, an implicit step on the L2
 // penalty. Steps is the mean rows of a worker, p.rate the learning rate times the L2 strength, and f the key's penalty
-// factor. p.shares corrects for taking the mean over m workers.
+// factor. m is touched[i]. Taking the mean over m workers moves a rare key further for each row than a frequent one, so
+// p.shares[m], which is (W+1)/(m+1) for W workers, shrinks it more too.
 func (r normalizedAdaGrad) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	n := len(touched)
 	linalg.AddMean(dst[:n], src[:n], change[:n], touched)
 	linalg.AddMean(dst[n:2*n], src[n:2*n], change[n:2*n], touched)
 	if p := r.penalty; p.rate > 0 {
+		// Turn is the number of the round. eachRun visits runs of keys with the same f, and SquareTimes multiplies by
+		// f².
 		amount := round.Steps * p.rate / accumulatorUnitRoot * r.decay(float64(round.Turn)+0.5)
 		round.Factors.eachRun(penalized, func(lo, hi int) {
 			linalg.ShrinkAdaGrad(dst[lo:hi], dst[n+lo:n+hi], touched[lo:hi], round.Factors.SquareTimes(lo, amount),

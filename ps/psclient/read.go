@@ -74,6 +74,7 @@ func (c *Client) Range(ctx context.Context, id param.RangeID, piece func([]float
 // The words are the halves of float64s. It waits as Range does.
 func (c *Client) Result(ctx context.Context, id param.RangeID) (words []float32, err error) {
 	r := rangeReader{client: c, id: id, result: true, piece: func(p Piece) error {
+		// dictionary.Grow is slices.Grow for large slices: it copies in steps, so that it does not hold up heartbeats.
 		words = append(dictionary.Grow(words, len(p.Weights)), p.Weights...)
 		return nil
 	}}
@@ -142,6 +143,7 @@ func (r *rangeReader) readAll(ctx context.Context) error {
 			return err
 		case last != nil && errors.Is(err, context.DeadlineExceeded): // the previous error is more informative
 			err = last
+		// Only an unreachable server, or one that does not have the range now, is worth another attempt.
 		case !param.IsUnavailable(err):
 			return err
 		}
@@ -173,6 +175,7 @@ type rangeReader struct {
 // attempt reads the range once, from its current server. The server always starts from the beginning, so attempt skips
 // what earlier attempts have delivered.
 func (r *rangeReader) attempt(ctx context.Context) error {
+	// The address is looked up for each attempt, since the coordinator reroutes the client when a range moves.
 	address := r.client.server(r.id)
 	conn, err := r.client.config.Dial(address)
 	if err != nil {
@@ -218,7 +221,8 @@ func (r *rangeReader) attempt(ctx context.Context) error {
 			Lo:      param.Key(m.GetLo()),
 			Width:   int(m.GetWidth()),
 		}
-		// A read of stored columns resumes by offset, and any other by the number of weights.
+		// A read of stored columns resumes by offset, and any other by the number of weights. Hi is 0 unless the read
+		// is of stored columns.
 		if r.stored.Hi == 0 {
 			n := min(skip, len(p.Weights))
 			skip = skip - n

@@ -73,10 +73,13 @@ type ReplicaOptions struct {
 // round, then leaves the range alone. The same holds for AttachReplica.
 func (s *Server) BeginReplica(ctx context.Context, job param.JobID, id param.RangeID,
 	how ReplicaOptions) (*RangeTransfer, *ps.FrozenRange, error) {
+	// copyable finds the range, and fails if the server has no memory for a copy of it.
 	h, err := s.copyable(job, id)
 	if err != nil {
 		return nil, nil, err
 	}
+	// This pass is the job's access token, which the replica's server will require too. It is unrelated to the gate's
+	// Pass.
 	pass := s.pass(job)
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -84,13 +87,18 @@ func (s *Server) BeginReplica(ctx context.Context, job param.JobID, id param.Ran
 		return nil, nil, context.Cause(ctx)
 	}
 	h.detachReplicaLocked()
+	// A worker may have reached the range already, if that has returned to its former server. The replica would then
+	// lack what the worker was told, so it cannot be Whole.
 	if err := h.mu.core.CheckNoRequests(); how.Whole && err != nil {
 		return nil, nil, err
 	}
 	h.mu.replica = &replicaLink{}
 	if how.Whole {
+		// A fresh gate blocks all requests until the replica has caught up, and is Ready from then on.
 		h.mu.replica.gate.MarkFresh()
 	}
+	// From now on the range records its updates, for DrainUpdates. Freeze(0) below returns a view of all its columns at
+	// this version, and not only of those that have changed.
 	h.mu.core.SetReplicating(true)
 	handover := h.mu.core.ReplicaState(nil, how.Whole)
 	return &RangeTransfer{Spec: h.mu.core.Spec(), Era: h.era, Pass: pass, Handover: handover}, h.mu.core.Freeze(0), nil
@@ -187,6 +195,7 @@ func (h *hostedRange) compareLocked(f *replicaLink, offsets []uint32) {
 	})
 }
 
+// sendUpdateLocked has the gate number an update, and sends it to the replica.
 func (h *hostedRange) sendUpdateLocked(f *replicaLink, p ps.Push) {
 	number := f.gate.Send(time.Now())
 	f.client.Send(p, func(err error) { h.acknowledge(f, number, err) })
@@ -218,7 +227,8 @@ func (h *hostedRange) passLocked(w responseTarget, a ps.PullResponse) bool {
 	})
 }
 
-// passPushLocked is passLocked for the acknowledgement of a contribution.
+// passPushLocked is passLocked for the acknowledgement of a contribution. In synchronous rounds the replica gets only
+// the sum of a whole round, so the acknowledgement waits until the round is complete and the replica has that sum.
 func (h *hostedRange) passPushLocked(round param.Round, id uint64, out *replyQueue) bool {
 	tell := func(err error) { out.put(wire.Reply{ID: id, Refused: err}) }
 	return h.mu.replica.gate.PassPush(h.mu.core, round, deferredResponse{func() { tell(nil) }, tell})
@@ -237,8 +247,9 @@ func (s *Server) AdoptReplica(job param.JobID, v param.ReplicaView, era int, r *
 	return s.adopt(job, r.Spec().ID.Copy(v), era, r)
 }
 
-// Promote turns replicas into primaries, after a failure. Requests with terms older than the given ones are
-// rejected. The error is NotOwner if a replica is not on this server.
+// Promote turns replicas into primaries, after a failure. Requests with terms older than the given ones are rejected.
+// The error is NotOwner if a replica is not on this server. copies are the ids of the replicas, and terms has a term
+// for each worker.
 func (s *Server) Promote(job param.JobID, copies []param.RangeID, terms []param.Term) error {
 	promoted, replaced, err := s.promote(job, copies)
 	for _, h := range replaced { // their pending requests are retried
@@ -284,6 +295,8 @@ func (s *Server) DropReplicas(job param.JobID, of param.RangeID, view param.Repl
 	for id, h := range s.mu.jobs[job] {
 		if id.IsCopy() && id.Original() == of && (view == 0 || id == of.Copy(view)) {
 			delete(s.mu.jobs[job], id)
+			// A replica that still computes holds up the requests behind it on its stream. Server.Computing goes on
+			// reporting it from this list, so that the coordinator does not take the delay for a hang.
 			if h.busy() {
 				s.mu.dropped = append(s.mu.dropped, h)
 			}

@@ -17,6 +17,9 @@ import (
 // gradient, and H its Hessian. SlotPoint has the accepted point, which is the best so far, and SlotTrialPoint what the
 // workers evaluate next. The task Diagonal asks them for the gradient and H's diagonal there, and Product for H times
 // that vector. MeanGradient turns such a sum over rows into a mean, and adds the penalty's part.
+//
+// A conversion float64(x*y) keeps the compiler from fusing the product with an addition, which would round differently
+// on some processors.
 
 // newton is a truncated Newton method: from the accepted point w, conjugate gradients
 // minimise the quadratic model of the objective there,
@@ -42,6 +45,9 @@ type newton struct {
 
 // newtonState is the scalar state of newton. It is the same on all ranges, and checkpoints store it.
 type newtonState struct {
+	// lineSearch has loss and weight, the sums of the rows' losses and sample weights at the trial point. Its objective
+	// and gradientNorm (squared) are those of the accepted point, and iterations counts the accepted points. The trial
+	// point is stepLength·s away, after the step has been shortened backtracks times.
 	lineSearch
 	// task is what workers compute next: Diagonal at a trial point, Product during conjugate gradients, and Over at the
 	// end. GLM also sets ValidationLoss.
@@ -121,12 +127,15 @@ func (m *newton) gather(sums []float32, loss, weight, l2 float64) {
 	scale := 1 / m.weight
 	m.MeanGradient(m.Slot(slotResidual), sums, scale, m.Slot(optim.SlotTrialPoint), l2)
 	inverse := m.Slot(slotInverse)
+	// After the gradient, sums has H's diagonal. If workers send all of H instead, its diagonal elements are
+	// hessianKeys+1 apart.
 	diagonal := sums[m.Keys:]
 	stride := 1 + m.hessianKeys
 	optim.ParallelSpans(m.Keys, func(lo, hi int) {
 		for i := lo; i < hi; i++ {
 			v := float64(float64(diagonal[i*stride]) * scale)
 			if i < m.Penalized {
+				// The penalty's curvature is l2 times the square of the key's factor.
 				v += m.Factors.SquareTimes(i, l2)
 			}
 			inverse[i] = precondition(v)
@@ -146,6 +155,7 @@ func precondition(v float64) float32 {
 		root := math.Sqrt(v)
 		v = float64(root * math.Sqrt(math.Sqrt(math.Sqrt(v))))
 	}
+	// MaxSetting is 1e30, which keeps the result and its products within float32.
 	return float32(min(1/v, optim.MaxSetting))
 }
 
@@ -213,6 +223,8 @@ func (m *newton) accept(objective, gradientNorm float64) {
 
 // backtrack shortens the step after a rejected trial point, or gives up.
 func (m *newton) backtrack(value float64) {
+	// value is the objective at the trial point. Shortening fits a parabola to the observed change and the initial
+	// slope, and returns the factor that leads to its minimum, limited to between 0.1 and 0.5.
 	m.stepLength *= Shortening(value-m.objective, m.linearChange())
 	m.backtracks++
 	if m.backtracks >= maxBacktracks {
@@ -281,6 +293,7 @@ func (m *newton) truncates(gain float64) bool {
 
 // startLineSearch tries the full step s, or ends the optimizer if its predicted decrease is negligible.
 func (m *newton) startLineSearch() {
+	// roundingError is 1e-10 of the objective. The negation also ends the optimizer on NaN.
 	if !(-m.predicted > m.roundingError()) {
 		m.end()
 		return

@@ -56,6 +56,7 @@ func (g *gramSampler) addDrawn(b *coded.Block) {
 	for first := 0; first < len(g.drawn); first += together {
 		g.expander.Pick(&g.rows, b, g.drawn[first:min(first+together, len(g.drawn))])
 		for i := range g.rows.Rows() {
+			// Known returns the nonzeros of row i, without any beyond the worker's columns.
 			columns, values, _ := g.rows.Known(i, len(g.places))
 			g.add(columns, values, g.weights[first+i])
 		}
@@ -116,9 +117,12 @@ func (g *gramSampler) flush() {
 	for lo := 0; lo < width && len(g.dense) > 0; lo += panel {
 		hi := min(width, lo+panel)
 		g.product = append(g.product[:0], make([]float32, (hi-lo)*hi)...)
+		// With D for the buffered rows, this sets product to the rows lo to hi-1 of DᵀD, up to column hi-1. D has the
+		// square roots of the weights in it already.
 		gemm.Float32(gemm.Transposed, gemm.AsIs, hi-lo, hi, len(g.dense)/width,
 			g.dense[lo:], width, g.dense, width, g.product, hi)
 		for i := lo; i < hi; i++ {
+			// g.values serves here only as a buffer for the conversion to float64.
 			g.values = linalg.AppendDoubles(g.values[:0], g.product[(i-lo)*hi:][:i+1])
 			linalg.AddScaled(g.gram.row(i), g.values, 1)
 		}

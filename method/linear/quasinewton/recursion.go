@@ -31,10 +31,14 @@ func (s *solver) workBiases() []float64 { return s.biasElements[:s.Outputs] }
 // biasChange returns the bias elements of y_i, the change of the gradient i steps ago.
 func (s *solver) biasChange(i int) []float64 { return s.biasElements[(i+1)*s.Outputs:][:s.Outputs] }
 
-// sumFirstLoop computes a block's part of the dot products that the first loop needs.
+// sumFirstLoop computes a block's part of the dot products that the first loop needs. These are the recursion's
+// Products: s_i·g for the gradient g, and s_i·y_j for j ≤ i. All Alpha[i] follow from them, so the loop takes one
+// exchange of sums instead of one for each pair.
 func (s *solver) sumFirstLoop(b block, terms []float64) { s.recursion.SumProducts(b, terms) }
 
-// broadcastBiases writes the values of solver.biasElements to entries, if this range owns the biases.
+// broadcastBiases writes the values of solver.biasElements to entries, if this range owns the biases. The other ranges
+// leave zeros there, so the total over all ranges gives every range these values. Pair returns a block's part of s_i
+// and of y_i.
 func (s *solver) broadcastBiases(entries []float64) {
 	b, has := s.biases()
 	if !has {
@@ -58,6 +62,7 @@ func (s *solver) firstLoop(totals []float64) {
 	}
 	s.each(func(b block) {
 		r.SubtractChanges(b)
+		// This centers the vector, with workBiases, and divides it by the diagonal.
 		s.precondition(b)
 	})
 }
@@ -76,6 +81,7 @@ func (s *solver) sumSecondLoop(b block, terms []float64) {
 		shifts[0] = linalg.DotSingles(work, means)
 		return
 	}
+	// The parameters of a column are adjacent, one for each output, so shifts[k] sums every Outputs-th element.
 	for at := 0; at < len(work); at += len(shifts) {
 		means := means[at:][:len(shifts)]
 		for k, x := range work[at:][:len(shifts)] {
@@ -97,6 +103,9 @@ func (s *solver) secondLoop(totals []float64) {
 	for i := range products {
 		products[i] = totals[i] - linalg.Dot(shifts, s.biasChange(i))
 	}
+	// The direction is the vector times r.Scale, plus these multiples of the s_i. Scale sizes the preconditioner so
+	// that a step of length 1 is about right. AddSteps leaves the direction divided by Scale, and line.Begin makes up
+	// for that in the first step length of the line search. setTrial takes that step from the accepted weights.
 	multiples := r.SecondLoop(products)
 	s.line.Begin(r)
 	s.each(func(b block) {

@@ -89,12 +89,15 @@ func newGramMultiplier(p *plan.Plan, a trainer.Assignment, most int64) (*gramMul
 
 // add appends those of the rows that belong to the training set.
 func (g *gramMultiplier) add(to, rows *batch.CSR) {
+	// trains(i) reports whether row i is trained on, and not held out. That follows from the row's number, or from its
+	// fold under data.split.
 	trains := g.plan.Members(plan.SetTrain, rows.FirstRow, rows.Folds)
 	for i := range rows.Rows() {
 		if lo, hi := rows.Offsets[i], rows.Offsets[i+1]; trains(i) {
 			to.Columns = append(to.Columns, rows.Columns[lo:hi]...)
 			to.Values = append(to.Values, rows.Values[lo:hi]...)
 			g.weights = append(g.weights, float32(rowWeight(g.plan, rows, i)))
+			// lsi has no labels, but a CSR has one for each row.
 			to.Labels = append(to.Labels, 0)
 			to.Offsets = append(to.Offsets, uint32(len(to.Columns)))
 		}
@@ -127,6 +130,7 @@ func (s stripe) store(first, from, n int, sums []float64) {
 		n = len(sums)
 	}
 	for row := range slices.Chunk(sums, n) {
+		// Round converts the sums to float32, whereas AppendWords stores each float64 exactly, in two float32 words.
 		if to := s.part[(first*s.width+from)*s.words:]; s.words == 1 {
 			linalg.Round(to[:n], row)
 		} else {
@@ -157,7 +161,8 @@ type halfProduct struct {
 }
 
 // begin returns the halfProduct for n columns of a panel. The stripes of a panel must come in order, and are valid
-// until the next panel begins. A is centered unless mean is empty. The buffers in sums must be zeros.
+// until the next panel begins. A is centered unless mean is empty. The buffers in sums must be zeros. panel has only
+// those n columns, row by row, and from is the place of the first in the whole panel.
 func (g *gramMultiplier) begin(a trainer.Assignment, mean []float64, panel []float32, from, n int,
 	sums *trainer.BufferPool[float64]) (*halfProduct, error) {
 	x := &halfProduct{
@@ -180,6 +185,7 @@ func (g *gramMultiplier) begin(a trainer.Assignment, mean []float64, panel []flo
 	size := g.rows.Len() * n
 	g.rowProducts = slices.Grow(g.rowProducts, size)[:at+size]
 	x.rowProducts = g.rowProducts[at:]
+	// Compute runs the function at once, and marks the trainer as busy meanwhile, so that it is not taken for stalled.
 	a.Compute(func() { x.multiplyCached(panel) })
 	return x, nil
 }
@@ -200,6 +206,8 @@ func (x *halfProduct) scatter(a trainer.Assignment, panel []float32) error {
 				if trains(i) {
 					clear(y)
 					copy(y, x.center.shift)
+					// For the row a, this sets y to weight·(y + a·P), which is its row of Y, and adds aᵀ·y to x.sum.
+					// Without centering, shift and total are empty.
 					matrix.AddGramRow(x.sum, y, i, panel, float32(rowWeight(x.plan, rows, i)))
 					linalg.AddScaled(x.center.total, y[:len(x.center.total)], -1)
 					x.trainingRows++
@@ -240,6 +248,7 @@ func (x *halfProduct) multiplyCached(panel []float32) {
 			linalg.Scale(x.rowProducts[i*n:][:n], weight)
 		}
 	}
+	// This subtracts these rows of Y from center.total.
 	x.center.observe(x.rowProducts)
 }
 
@@ -263,6 +272,7 @@ func (x *halfProduct) finish(into stripe, first int) {
 					x.columns.AddProduct(sums[:(last-lo)*n], lo, last, x.rowProducts, n)
 				}
 				if x.center.mean != nil {
+					// This adds the outer product of the means μ and center.total.
 					linalg.AddMul(sums[:(last-lo)*n], x.center.mean[lo:last], 1, 1, x.center.total, n)
 				}
 			}

@@ -58,7 +58,8 @@ type rangeState struct {
 	// isFirst says that this is range 0, which also keeps worker 0's state.
 	isFirst bool
 
-	// position is how far the method has come.
+	// position is how far the method has come: stage, m, near, locked and precise, as described above, and extra, the
+	// number of columns that V may have beyond the setting Basis. That is 0 unless convergence is slow.
 	position
 	// basis is V, as consecutive blocks of rows × Block, of which m/Block are in use. It is nil from the end of a
 	// cycle's iteration on, unless another cycle begins.
@@ -72,7 +73,8 @@ type rangeState struct {
 	// mean has the mean of each row's data column, and is nil without Center. The row of the singular values has the
 	// total weight of the documents instead.
 	mean []float64
-	// earlier has the earlier model's parameters, rows × stride, which are E in update.go. It is nil without Update.
+	// earlier has the parameters E of an earlier model, rows × stride. It is nil without Update, under which a job
+	// extends that model by new rows, and decomposes AᵀA + E·D·Eᵀ. The diagonal D has its squared singular values.
 	earlier []float32
 	// measured has the result of the last measurement for each topic.
 	measured []singularValue
@@ -83,7 +85,8 @@ type rangeState struct {
 	// pushed is the rest of worker 0's contribution to the round: the matrices for the decision.
 	pushed []float64
 
-	// tree is where partialSums adds up the leaves. It and the next three fields are only reused memory.
+	// tree is where partialSums adds up the leaves, which are runs of 256 rows. Their fixed order makes a sum
+	// independent of the division into ranges. It and the next three fields are only reused memory.
 	tree linalg.TreeSum
 	// treeParts is the encoding of tree, which partialSums returns.
 	treeParts []float64
@@ -104,7 +107,8 @@ type rangeState struct {
 type workerState struct {
 	// h has the coefficients H of phase 1: capacity × Block, of which m rows are in use.
 	h []float64
-	// r is the Cholesky factor R of phase 1, Block × Block.
+	// r is the Cholesky factor R of phase 1, Block × Block. Worker 0 computes the new columns of T from h and r in
+	// phase 2.
 	r []float64
 	// t is T = VᵀAᵀAV: capacity × capacity, of which m rows and columns are in use. Worker 0 gets only those in use,
 	// and only for a convergence check.
@@ -114,7 +118,8 @@ type workerState struct {
 	// smallness is large if some row or column of the data has tiny entries. It is the sum of the workers' results of
 	// hostWorkers.smallness, and helps shape.rank to tell singular values of 0 from small ones.
 	smallness float64
-	// control is what worker 0 remembers of its decisions.
+	// control is what worker 0 remembers of its decisions, such as when to check convergence next. Its method fields
+	// lists it for encoding.
 	control
 
 	// largest is the largest diagonal element of T that is not locked. Like vectors, it is derived from T in each
@@ -231,6 +236,8 @@ func (t *rangeState) attachment(sums []float32) (attachment panelAttachment) {
 		attachment.head = linalg.AppendWords(attachment.head, t.mean)
 		attachment.panel = t.panel()
 	}
+	// sumCount is the number of sums over all ranges, such as dot products of columns, that this round needs. The range
+	// attaches its share of them for worker 0.
 	if t.method.sumCount(t.position, t.phase()) > 0 {
 		parts := t.partialSums(attachment.panel)
 		attachment.sums = record.Fields{new(len(parts)), parts}.Append(sums[:0])
@@ -272,6 +279,7 @@ func (t *rangeState) forWorker0() record.Fields {
 	s.largest = 0
 	s.vectors = t.locked
 	for i := t.locked; i < t.m; i++ {
+		// An empty column has 0 on the diagonal of T.
 		if x := s.t[i*n+i]; x > 0 {
 			s.largest = max(s.largest, x)
 			s.vectors++
@@ -279,6 +287,7 @@ func (t *rangeState) forWorker0() record.Fields {
 	}
 	fields := s.sent(t.position, t.phase())
 	epoch := int(t.version) / PhaseRounds
+	// A convergence check needs the eigenvectors of T. It is due as scheduled, and at the latest when V is full.
 	if t.stage == stageIterate && t.phase() == 2 && t.method.checkIsDue(t.position, epoch, &s.control) {
 		for i := range t.m {
 			fields = append(fields, s.t[i*n:][:t.m])
@@ -310,9 +319,12 @@ func (t *rangeState) Accepts(p *ps.Push) bool {
 		return false
 	case t.stage == stageDone:
 		return len(p.Change) == 0
+	// Besides the rows, the 2 counts the total weight and the smallness.
 	case t.phase() == 0 && t.stage == stageMean:
 		return len(p.Change) == 2*(t.rows+2+t.method.sumCount(t.position, 0))
 	case t.phase() == 0:
+		// panelWidth is Block while the method iterates. productWords is 1, or 2 if precise. The 1 below is the
+		// smallness.
 		product := t.rows * t.method.panelWidth(t.position) * t.productWords()
 		return len(p.Change) == product+2*(1+t.method.sumCount(t.position, 0))
 	case t.method.sumCount(t.position, t.phase()) == 0:
@@ -340,9 +352,10 @@ func (t *rangeState) decodeDecision(words []float32) bool {
 }
 
 // decisionLength returns the number of float64s that must follow worker 0's decision in this round, or -1 if the
-// decision is invalid. extend only appends a block to V. restart and finish also need the m×n coefficients of the n
-// Ritz vectors that they keep, and a row of their eigenvalues. refine and relock need two k×k matrices that improve X,
-// and its k eigenvalues.
+// decision is invalid. In stageIterate, the action extend only appends a block to V. restart shrinks V to its best n
+// Ritz vectors, and finish makes them X. Both also need the m×n coefficients of these, and a row of their eigenvalues.
+// In stageMeasure, accept takes X as the result. refine and relock need two k×k matrices that improve X, and its k
+// eigenvalues. After refine X is measured again, and after relock a new cycle begins with d.locked of its columns.
 func (t *rangeState) decisionLength() int {
 	b := t.method.Block
 	k := t.method.Topics
@@ -388,6 +401,7 @@ func (t *rangeState) add(p *ps.Push) {
 		t.work = t.roundedProduct(p.Change)
 		t.release = p.Done
 		p.Done = nil
+		// The product of an empty column is 0. A random direction takes its place, so that the basis can go on growing.
 		for column, empty := range t.solverState.empty {
 			if empty {
 				t.randomize(t.work, column)
@@ -408,6 +422,8 @@ func (t *rangeState) roundedProduct(words []float32) []float32 {
 	} else if !t.method.Update {
 		return rounded
 	}
+	// In an update, earlier is D·EᵀP, and AddMul below adds E times that. s.w has a leaf's rows of the product in
+	// float64.
 	earlier := t.earlierCoefficients(totals[1:])
 	t.eachLeaf(func(s *leafScratch, lo, hi int) {
 		if hi = min(hi, t.columns); lo >= hi {
@@ -452,6 +468,7 @@ func (t *rangeState) releaseWork() {
 // makes the attachment of the next version.
 func (t *rangeState) Apply(sum *ps.Push) {
 	t.add(sum)
+	// No pull can ask for the version before the previous one, so the memory of its sums is reused.
 	old := t.attachments[1].sums
 	t.attachments[1] = t.attachments[0]
 	switch {
@@ -462,10 +479,13 @@ func (t *rangeState) Apply(sum *ps.Push) {
 			t.stage = stageIterate
 		}
 	case t.stage == stageMeasure:
+		// Phase 1 stores the singular values and residuals of X. Phase 2 ends the method, or improves X.
 		t.measure()
 	case t.phase() == 1:
+		// This is W ← (W - N·H)·S.
 		t.project()
 	default:
+		// This makes (W - V·H')·S' the next block of V, and so the next panel, unless X replaces the basis.
 		t.applyDecision()
 	}
 	t.version = param.Version(sum.Round + 1)
