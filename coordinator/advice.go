@@ -52,6 +52,7 @@ func (d *diagnosis) explainPhase(phase int, idle float64) string {
 	case d.placement.bounds.Gathered && (phase == trainingPhase || workPhases[phase] == Evaluating):
 		advice = "the job is too small to gain from several nodes, so it has used one, " +
 			"and only faster cores would shorten it"
+	// nearlyBusy is 0.8, so on average not even one thread was running.
 	case threads < nearlyBusy && len(d.all) == 1: // serial work would have kept one thread running
 		advice = "often the process did not compute at all, so check the storage and other programs on this machine"
 	case threads < nearlyBusy:
@@ -68,7 +69,8 @@ func (d *diagnosis) explainPhase(phase int, idle float64) string {
 		100*d.clock[phase]/d.clock.in(allPhases), 100*idle, advice)
 }
 
-// explainRoundTrips describes rounds that are slow although the links carry little.
+// explainRoundTrips describes rounds that are slow although the links carry little. d.exchanging is the share of a
+// round that pulls and pushes take, on the trainer where they take least.
 func (d *diagnosis) explainRoundTrips() string {
 	advice := "use fewer nodes, or nodes that are closer to each other"
 	if !d.job.Method().FullBatch() {
@@ -112,6 +114,7 @@ func (d *diagnosis) spreadRanges(node param.NodeID) string {
 			trainers++
 		}
 	}
+	// holders are the distinct nodes that have ranges, whereas d.ranges.servers has an element for each range.
 	holders := d.ranges.nodes()
 	ranges := len(d.ranges.servers)
 	limit := d.placement.bounds.ungathered().Servers

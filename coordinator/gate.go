@@ -38,6 +38,7 @@ func (t *trainingWorkflow) checkRequirements() bool {
 		column, isDrift := require.CutDrift(r.Metric)
 		switch {
 		case err != nil: // keep the first error
+		// There is no test data, and HeldOut, the number of rows in the holdout, is 0.
 		case t.data.test == nil && t.data.plan.HeldOut == 0:
 			err = fmt.Errorf("data.holdout holds out none of the %d rows, so nothing is measured; raise it",
 				t.data.train.Rows)
@@ -57,6 +58,7 @@ func checkDrift(train *plan.Manifest, column string) error {
 	if err != nil || baseline == nil || len(baseline.Columns) == 0 {
 		return errors.New("drift is not measured for these features, so there is no psi; remove it")
 	}
+	// The elements of a vector may be reported together, under the name in Vector.
 	named := func(c drift.Column) bool { return c.Name == column || c.Vector == column }
 	if column != "" && !slices.ContainsFunc(baseline.Columns, named) {
 		return fmt.Errorf("the model does not read a column %s, so there is no psi.%s; name one of its inputs",
@@ -87,6 +89,7 @@ func (t *trainingWorkflow) askToCompare() {
 		t.startEvaluation()
 		return
 	}
+	// t.model sends the orders of the phase Saving. With comparing set, the order is to compare and not to write.
 	t.model.comparing = true
 	t.model.sendOrder(t.members.find(trainers[0]))
 }
@@ -100,7 +103,8 @@ func (m *Machine) repeatSaveOrder() {
 	m.model.askToSave()
 }
 
-// compared takes the response to askToCompare, and goes on with the job.
+// compared takes the response to askToCompare, and goes on with the job. endFit has the model written, or starts the
+// second fit of data.refit.
 func (t *trainingWorkflow) compared(c *artifact.Comparison) {
 	t.model.comparing = false
 	// Incomparable is empty if the current version could be measured on these rows.
@@ -148,12 +152,15 @@ func (t *trainingWorkflow) publication() *artifact.Publication {
 		return nil
 	}
 	p := &artifact.Publication{JobID: string(t.id), Comparison: t.model.comparison}
+	// Identity is a hash of the settings that decide the model. With it a later run can tell that it would only repeat
+	// this version.
 	if t.job.Publishing != nil {
 		p.Identity = t.job.Publishing.Identity
 	}
 	if t.firstFit != nil {
 		p.Comparison = t.firstFit.Comparison
 	}
+	// Judge checks the requirements against the comparison, and records in p whether the model is rejected.
 	p.Judge(t.job.Run.Publish.Requirements())
 	return p
 }

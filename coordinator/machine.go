@@ -51,6 +51,8 @@ type Machine struct {
 
 // New returns the machine of a submitted job. Join tells it which nodes are there.
 func New(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now time.Time) *Machine {
+	// The jobContext is what all components share. submitted stays the job as it was given, while job gets the settings
+	// that are chosen later.
 	d := &jobContext{
 		id:              id,
 		job:             j,
@@ -63,6 +65,8 @@ func New(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now time.T
 	}
 	d.unreachable = map[param.NodeID]Member{}
 	d.lifecycle = lifecycle{started: now, times: map[Phase]time.Time{}}
+	// The fitState has the components of one fit, that is, of one training of the model. reopen decides whether to
+	// retry when the checkpoints or the data cannot be opened again after a failure.
 	parts := jobParts{jobContext: d, fitState: newFitState(d), reopen: &reopenRetry{jobContext: d}}
 	m := &Machine{jobParts: parts}
 	m.flow = newWorkflow(m.jobParts)
@@ -88,10 +92,12 @@ func (m *Machine) Step(now time.Time, node param.NodeID, a Response) {
 	if from == nil || m.over() || m.phase == Queued { // a queued job may still hear of its last run
 		return
 	}
+	// An inventory lists the ranges and workers that a node still has, which is what the takeover waits for.
 	if _, held := a.(NodeInventory); m.takeover != nil && !held {
 		m.takeover.deferred = append(m.takeover.deferred, func() { m.Step(m.now, node, a) })
 		return
 	}
+	// Each type of response passes itself to the component that it concerns.
 	a.apply(m, from)
 	// Heartbeats are the most frequent input. For an idle job they run no steps, and leave that to Tick.
 	if _, heartbeat := a.(NodeProgress); heartbeat && m.isIdle() {
@@ -111,15 +117,16 @@ func (m *Machine) Tick(now time.Time) {
 	m.now = now
 	if m.takeover == nil && !m.over() { // a takeover has its own deadline
 		m.timeline.record(m.flow.progress())
+		// Each check acts if the trouble that is named beside it has lasted too long.
 		for _, check := range []func(){
-			m.wait.checkStart,
-			m.wait.checkFalseStart,
-			m.placement.checkTrainers,
-			m.placement.checkServers,
-			m.recovery.checkMove,
-			func() { m.recovery.checkWorkers(m.placement) },
-			m.checkpoints.checkWrite,
-			m.checkpoints.checkStop,
+			m.wait.checkStart,                               // no server or no trainer has come
+			m.wait.checkFalseStart,                          // the only ones have proved unreachable
+			m.placement.checkTrainers,                       // the last trainer is gone
+			m.placement.checkServers,                        // there is no server for the first ranges
+			m.recovery.checkMove,                            // the move of a range takes too long
+			func() { m.recovery.checkWorkers(m.placement) }, // workers are stalled, and are to be moved
+			m.checkpoints.checkWrite,                        // a checkpoint takes too long to write
+			m.checkpoints.checkStop,                         // a stopping job lacks its last checkpoint
 			m.flow.tick,
 			// The job waits for the coordinator while a background task computes.
 			func() { m.activity.measure(m.wait.owner == "coordinator") },
@@ -150,6 +157,7 @@ func (m *Machine) advance() {
 	m.idle = false
 	m.lastAdvance = m.now
 	if m.takeover == nil && m.phase != Queued {
+		// A job with a limit on its nodes updates its choice of them before the steps place anything.
 		m.placement.reserve()
 	}
 	m.runUntilSettled()
@@ -174,6 +182,7 @@ func (m *Machine) runSteps() bool {
 	switch {
 	case m.over() || m.phase == Queued:
 	case m.takeover != nil:
+		// reconcile ends the takeover once the nodes have reported what they hold, or the wait for them is over.
 		steps = []func(){m.reconcile}
 	// The job is about to fail, and only writes a last checkpoint first.
 	case m.checkpoints.failure != nil:
@@ -188,6 +197,7 @@ func (m *Machine) runSteps() bool {
 		steps = []func(){
 			m.prepareServers,
 			m.prepareTrainers,
+			// holdsRanges forbids moves while a node reads the ranges to publish a stream's model.
 			func() { m.placement.moveRanges(m.flow.progress().holdsRanges) },
 			m.placement.maintainReplicas,
 			m.flow.advance,

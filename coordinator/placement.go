@@ -6,12 +6,10 @@ package coordinator
 //
 // Placement.bounds caps the number of servers and of trainers, where 0 means all nodes. Under a cap, the job reserves
 // the nodes that it prefers, and serverRank and trainerRank order the candidates, with the best one lowest.
-// limitWhileWaiting lowers a cap by the reserved nodes that are not ready yet, so that no other takes their place.
 //
-// A node must get ready for its role. A trainer is unasked, then asked to open the data, and then prepared, or
-// excluded if it cannot read the data. A server is probed for access to the checkpoint location, and passes with
-// storageVisible. That is not needed if offReason says why the job has no checkpoints. A draining node is about to
-// leave. An endless job is a stream that runs until it is stopped.
+// A node must get ready for its role. A trainer is unasked, then asked to open the data, and then prepared, or excluded
+// if it cannot read the data. A server is probed for access to the checkpoint location, and passes with storageVisible.
+// A draining node is about to leave.
 
 import (
 	"cmp"
@@ -55,7 +53,8 @@ type Placement struct {
 // Placement returns the placement of the job.
 func (m *Machine) Placement() *Placement { return m.placement }
 
-// pick returns the trainer for a single piece of work.
+// pick returns the trainer for a single piece of work. It places the piece like a worker, given each node's capacity
+// and the work that other jobs have on it.
 func (p *Placement) pick(trainers []param.NodeID) param.NodeID {
 	by := placer{job: p.id, others: p.otherWorkers, capacity: p.members.capacityOf}
 	return by.place(trainers, make([]param.NodeID, 1))[0]
@@ -72,8 +71,10 @@ func (p *Placement) placeWorkers() {
 
 // reportIdle logs once if some trainers have no workers, and why.
 func (p *Placement) reportIdle(trainers []param.NodeID) {
+	// A worker's home is the trainer that has it, or to which it is on its way.
 	held := countByNode(p.workers.homes())
 	idle := len(slices.DeleteFunc(slices.Clone(trainers), func(node param.NodeID) bool { return held[node] > 0 }))
+	// A trial, one of the training runs of a search for hyperparameters, logs nothing.
 	if p.idleReported || idle == 0 || p.inTrial() {
 		return
 	}
@@ -89,6 +90,7 @@ func (p *Placement) reportIdle(trainers []param.NodeID) {
 }
 
 // measureSpeeds measures the trainers' speeds during a full-batch method, so that slow trainers get fewer workers.
+// target is the job's last round.
 func (p *Placement) measureSpeeds(target param.Round) {
 	if p.job.Method().FullBatch() {
 		p.speeds.jobContext = p.jobContext
@@ -97,11 +99,14 @@ func (p *Placement) measureSpeeds(target param.Round) {
 	}
 }
 
-// serverPool returns the nodes that may hold ranges.
+// serverPool returns the nodes that may hold ranges. A server must have access to the checkpoint location, unless
+// offReason says why the job has no checkpoints.
 func (p *Placement) serverPool() []param.NodeID {
 	ready := func(x *member) bool {
 		return x.Server && !x.draining && (p.checkpoints.offReason != "" || x.storage == storageVisible)
 	}
+	// limitWhileWaiting lowers the cap by the reserved nodes that are not ready yet, so that no other takes their
+	// place.
 	limit := p.limitWhileWaiting(p.bounds.Servers, p.reserved.servers, ready)
 	return limitNodes(limit, p.members.filter(ready), countByNode(p.ranges.servers), p.serverRank)
 }
@@ -130,7 +135,8 @@ func (p *Placement) trainers() []param.NodeID {
 	return limitNodes(limit, nodes, p.loads(), p.trainerRank)
 }
 
-// readers returns the trainers that scan and fit.
+// readers returns the trainers that scan and fit. They need not be prepared. Under a cap it prefers those with the most
+// workers and units of this job (loads).
 func (p *Placement) readers() []param.NodeID {
 	return limitNodes(p.bounds.Trainers, p.members.filter(isTrainer), p.loads(), p.trainerRank)
 }
@@ -141,17 +147,20 @@ func (p *Placement) TrainerAddresses() []string { return p.members.addressesOf(p
 // lacksServers reports whether the ranges are to have replicas, and there is no second server for them.
 func (p *Placement) lacksServers() bool { return p.job.Run.Replicas > 1 && len(p.serverPool()) < 2 }
 
-// checkTrainers fails a job that has had no usable trainer for too long. An endless job waits for as long as there is
-// no trainer at all.
+// checkTrainers fails a job that has had no usable trainer for too long. An endless job, which is a stream that runs
+// until it is stopped, waits for as long as there is no trainer at all.
 func (p *Placement) checkTrainers() {
 	needed := p.phase == Fitting || p.phase == Scoring || p.phase == Preparing || p.phase == Training ||
 		p.phase == Evaluating
+	// couldTrain holds for a trainer that is not excluded, and isTrainer for every node with that role.
 	able := couldTrain
 	if p.phase == Fitting { // fitting does not need a trainer that has opened the data for training
 		able = isTrainer
 	}
 	waited := heldFor(&p.trainerless, needed && !p.members.any(able), p.now)
 	if waited > p.limits.Trainer && (!p.isEndless() || p.members.any(isTrainer)) {
+		// The servers still have the parameters, so a last checkpoint is written. The hints name the nodes that would
+		// do, were they not of another release or unreachable.
 		p.checkpoints.failAfterCheckpoint(fmt.Errorf("no trainer has been available for %v%s%s",
 			p.limits.Trainer, p.upgradeHint(), p.unreachableHint()))
 	}
@@ -164,6 +173,7 @@ func (p *Placement) checkServers() {
 	needed := p.data.plan != nil && !p.ranges.createSent && len(p.serverPool()) == 0
 	needed = needed && (!p.isEndless() || p.members.any(isServer))
 	waited := heldFor(&p.serverless, needed, p.now)
+	// Despite its name, limits.Trainer is the timeout for both roles.
 	if waited > p.limits.Trainer {
 		p.fail(fmt.Errorf("no parameter server has been available for %v%s", p.limits.Trainer, p.unreachableHint()))
 	}
@@ -237,6 +247,7 @@ func (p *Placement) selectNodes(bound int, reserved []param.NodeID, fresh, engag
 	for _, x := range others {
 		load[x] = rank(x.Node)
 	}
+	// rendezvousWeight is a hash of the job and the node, so different jobs break ties differently.
 	slices.SortFunc(others, func(a, b *member) int {
 		return cmp.Or(cmp.Compare(load[a], load[b]),
 			cmp.Compare(rendezvousWeight(p.id, a.Node), rendezvousWeight(p.id, b.Node)), cmp.Compare(a.Node, b.Node))

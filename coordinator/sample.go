@@ -31,6 +31,8 @@ func (x *fitter) startSampling(train, test *plan.Manifest) {
 	// Drift is measured on features. A Candidate is a trial of the client's choice among drafts, of which only the
 	// predictions count.
 	if x.job.Model.About().HasFeatures() && !x.job.Candidate {
+		// push adds a unit by its set, its number and its size. Sizes serve to deal out neighboring units together,
+		// which these do not need.
 		x.units.push(plan.SetBaseline, 0, 0)
 	}
 	if x.job.Model.About().Tunes {
@@ -61,6 +63,8 @@ func (x *fitter) startTuningRound() {
 	// Timed has the trainers return after each round, so that the clock can be checked. Last says that the time is up,
 	// and Cut is the trial before which run.cut ends the tuning, or 0.
 	round := plan.TuningRound{Units: units, Trials: s.trials, Timed: x.hasTimeLimit()}
+	// endsTuning gets the length of the last round. It leaves a third of run.time_limit for training, even if the next
+	// round takes as long.
 	round.Last = x.endsTuning(x.now.Sub(cmp.Or(s.began, x.started)))
 	s.began = x.now
 	round.Cut, _ = x.job.CutOfFit()
@@ -122,6 +126,8 @@ func (x *fitter) sampled(set plan.Set, from *member, result []byte) {
 		return
 	}
 	if s.round != nil {
+		// This time is left out when the duration of data.refit's second fit is estimated, since that need not tune
+		// again.
 		x.tuningTime += elapsed(s.began, x.now)
 	}
 	results := s.statistics
@@ -164,6 +170,7 @@ func (x *fitter) finishSampling(found *plan.SampleStatistics, baseline []byte) {
 	train.CutTrial = found.CutTrial
 	train.Probe = found.Probe
 	if len(baseline) > 0 {
+		// found.Rows is a sketch of the training rows, by which a later warm start recognizes them.
 		train.Baseline = drift.WithRows(baseline, found.Rows)
 	}
 	x.units.reset()
@@ -177,6 +184,7 @@ func (x *fitter) finishSampling(found *plan.SampleStatistics, baseline []byte) {
 func (x *fitter) planJob(train, test *plan.Manifest) {
 	// From here on the job follows this release's training rules, also if an earlier release has submitted it.
 	x.job = x.job.Renewed()
+	// A warm start and a stream send the transform whole, so its dictionaries must not be too large.
 	if err := checkTransform(x.job, train); err != nil {
 		x.fail(err)
 		return
@@ -189,6 +197,7 @@ func (x *fitter) planJob(train, test *plan.Manifest) {
 		x.planInBackground(train, test)
 		return
 	}
+	// done hands the final manifests to the workflow, which makes the plan.
 	x.done(train, test, nil)
 }
 

@@ -5,9 +5,9 @@ package coordinator
 // model, and to log the warnings of an endless job.
 //
 // The candidate is the model that is about to be published, and p.versions are the published ones that are still kept,
-// oldest first. A version's Rows counts all rows that it has learned from, and its Began identifies its lineage: the
-// run of checkpoints and versions since the last start from scratch or rollback. A window is a run of consecutive rows,
-// with the metrics that they got before they were learned from. A requirement bounds one metric, as in "auc > 0.8".
+// oldest first. A rollback here is the user's command that returns the output to an earlier version, from which the job
+// then continues. It is not the ranges' recovery from a failure. A window is a run of consecutive rows, with the
+// metrics that they got before they were learned from. A requirement bounds one metric, as in "auc > 0.8".
 
 import (
 	"cmp"
@@ -26,8 +26,10 @@ import (
 // version is kept to roll back to. Jobs with data.test are not checked.
 func (p *publisher) checkAdaptation() {
 	last := p.newest()
-	// With test data, the requirements are checked on rows that the stream cannot corrupt. A version of another lineage
-	// says nothing about the rows of this one.
+	// With test data, the requirements are checked on rows that the stream cannot corrupt. A lineage is the run of
+	// checkpoints and versions since the last start from scratch or rollback, and a version's Began identifies it. A
+	// version of another lineage says nothing about the rows of this one. Before the first publication last is zero,
+	// and so of none.
 	if p.job.Data.Test != nil || !last.Began.Equal(p.run.Lineage) {
 		return
 	}
@@ -38,6 +40,8 @@ func (p *publisher) checkAdaptation() {
 			break
 		}
 	}
+	// A version's Rows counts all rows that it has learned from. p.adaptation keeps the latest warning about a flagged
+	// model.
 	if evidence := p.failedWindowAfter(last.Rows); evidence != "" {
 		p.candidate.Adapted = true
 		p.adaptation = p.adaptationWarning(target, evidence)

@@ -224,6 +224,7 @@ func recoverWith(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, no
 		rollbacks:           s.Rewinds,
 		takeovers:           s.Takeovers,
 	}
+	// The workflow restores its own part of the state, and chooses the mode of the takeover.
 	mode := m.flow.reload(s, data)
 	if s.Phase == Queued { // no node has any of its state
 		m.enter(Queued)
@@ -249,11 +250,13 @@ func recoverWith(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, no
 	m.takeover.nodes = slices.Concat(s.Servers, s.Trainers, others)
 	b.complete = s.Checkpoints
 	b.offReason = s.Off
+	// Work after savedUntil is in no checkpoint. That time is not stored, so it is counted from the takeover.
 	b.savedUntil = now
 	// The probe file, by which servers verify that they share the checkpoint location, is that of an earlier
-	// coordinator.
+	// coordinator, and may be gone.
 	b.probeWritten = true
 	b.probeInherited = true
+	// The job counts as stalled from now on, as in the recovery from any other failure.
 	m.recovery.beginStall(now)
 	return m
 }
@@ -266,8 +269,10 @@ func (m *Machine) Restart(now time.Time) *Machine {
 		j = m.submitted
 	}
 	next := recoverWith(m.id, j, m.hooks, m.limits, now, m.State(), m.data)
+	// chosen lists the settings that were chosen automatically. It is not part of the PersistentState.
 	next.planner.chosen = m.planner.chosen
-	// The previous takeover never finished, so it counts as a failed attempt.
+	// The previous takeover never finished, so it counts as a failed attempt. countTakeover fails the job after too
+	// many attempts at one version and then returns true, which leaves nothing to take over.
 	if t := m.takeover; t != nil && next.recovery.countTakeover(t, next.recovery.takeovers.Version) {
 		next.takeover = nil
 	}
@@ -285,7 +290,8 @@ func (m *Machine) Absent() []param.NodeID {
 	return m.takeover.absent()
 }
 
-// Gone tells the machine that one of the Absent nodes is dead.
+// Gone tells the machine that one of the Absent nodes is dead. It counts as having reported that it holds nothing, so
+// the takeover need not wait for it.
 func (m *Machine) Gone(now time.Time, node param.NodeID) {
 	if slices.Contains(m.Absent(), node) {
 		m.now = now
@@ -315,6 +321,8 @@ func (r *rangeSet) reload(s PersistentState) (others []param.NodeID) {
 	r.era = s.Era
 	r.loggedEpochs = s.Epochs
 	for i, c := range s.Copies {
+		// Node is empty for a range without a ready replica. View numbers the successive replicas of a range, so that
+		// late responses of an earlier one are ignored.
 		r.replicas[i] = replica{node: c.Node, view: c.View, ready: c.Node != ""}
 		if c.Node != "" {
 			others = append(others, c.Node)

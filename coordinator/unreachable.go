@@ -25,9 +25,11 @@ func (m *Machine) leaveOut(x Member) {
 	}
 	events := len(m.events)
 	if member := m.members.find(x.Node); member != nil && !m.over() {
+		// Its session still works, so the node can be told to stop. The job then recovers as from the node's failure.
 		m.disown(x.Node)
 		m.removeMember(member, x.Unreachable)
 	}
+	// Removing a member may have logged its loss already, and one event is enough.
 	isLogged := slices.ContainsFunc(m.events[events:], func(e Event) bool {
 		return e.Kind == "failure" && e.Node == x.Node
 	})
@@ -53,19 +55,20 @@ func (d *jobContext) disown(node param.NodeID) {
 }
 
 // checkFalseStart ends a job whose only servers or trainers have proved unreachable as soon as it used them. A link
-// between two nodes is not tested earlier. Such a job has never had usable nodes, so it waits no longer than in
-// checkStart. It is called with each Tick.
+// between two nodes is not tested earlier. Such a job has never had usable nodes, so it waits no longer than a new job
+// waits for its first nodes (limits.Start). It is called with each Tick.
 func (m *waitTracker) checkFalseStart() {
-	// The job has left Waiting, but waits for the cluster to supply a node again, and an unreachable one has the
-	// missing role. Jobs that have had an earlier coordinator (incarnation), endless streams and jobs that have
-	// finished a round are exempt.
+	// The job has left Waiting, but waits for the cluster to supply a node again (owner is whom it waits for), and an
+	// unreachable one has the missing role. Jobs that have had an earlier coordinator (incarnation), endless streams
+	// and jobs that have finished a round are exempt.
 	falseStart := len(m.unreachable) > 0 && m.phase != Waiting && m.owner == clusterOwner &&
 		m.incarnation == 0 && !m.isEndless() && m.unreachableHint() != ""
 	if falseStart {
 		falseStart = m.recovery.furthestVersion() == 0
 	}
 	limit := m.limits.Start
-	// The false start must have lasted for the timeout of a job's first nodes, and have begun within that time.
+	// The false start must have lasted for the timeout of a job's first nodes, and have begun within that time. heldFor
+	// returns how long it has lasted, and keeps its beginning in falseStartSince. giveUp fails the job.
 	if heldFor(&m.falseStartSince, falseStart, m.now) > limit && m.falseStartSince.Sub(m.started) < limit {
 		m.giveUp(limit)
 	}
@@ -80,6 +83,7 @@ func (d *jobContext) unreachableNodes() []param.NodeID {
 func (d *jobContext) unreachableHint() string {
 	// mostNamed keeps the hint short when many nodes are affected.
 	const mostNamed = 3
+	// couldTrain holds for a trainer unless it has proved unable to read the data.
 	lacksTrainer, lacksServer := !d.members.any(couldTrain), !d.members.any(isServer)
 	var hint string
 	var count int

@@ -73,6 +73,7 @@ func (l *Loader) readSample(ctx context.Context, rows, pieceRows int64, setUp fu
 		if err != nil {
 			return err
 		}
+		// A row is bad if parsing it has just failed (BadRow), or if the manifest lists it as quarantined (IsBad).
 		var good []int // the rows of the batch that are not bad
 		for row := range int(n) {
 			if b.BadRow(row) == nil && !m.IsBad(first+int64(row)) {
@@ -123,6 +124,7 @@ const (
 // rows, whose features have no names.
 func (l *Loader) Baseline(ctx context.Context) ([]byte, error) {
 	m := l.manifest
+	// The columns are hashes either in the files' own format (m.Hashed), or because of data.hash.
 	if m.Sparse && (m.Hashed || l.source.Spec.Hash != nil) {
 		return nil, nil
 	}
@@ -177,6 +179,7 @@ func (l *Loader) Baseline(ctx context.Context) ([]byte, error) {
 		}
 		return strconv.FormatUint(uint64(column), 10)
 	}
+	// The histograms are complete, and no sample, if all rows were read and each counted with its full weight.
 	isComplete := rows >= m.Rows && share == 1
 	return builder.Baseline(isComplete, columnName).Encode(), nil
 }

@@ -37,6 +37,7 @@ func (r *rowParser) appendRun(block *batch.CSR, bad []plan.BadRow, run rowRun,
 	if err := appendRows(block, run, fit); err != nil {
 		return nil, err
 	}
+	// The run must give as many rows as the scan has found in it.
 	if err := run.checkRows(block.Rows() - before); err != nil {
 		return nil, err
 	}
@@ -58,6 +59,7 @@ func (r *rowParser) appendModelRows(block *batch.CSR, run rowRun, fit *fitting.F
 		block.Add(&r.laterRows, func(int) bool { return true })
 		return nil
 	}
+	// Want lists the columns that the preprocessing reads, and only these are parsed.
 	if err := r.parseCells(run, r.applier.Want()); err != nil {
 		return err
 	}
@@ -78,8 +80,11 @@ func (r *rowParser) sparseRows(rows *batch.CSR, run rowRun, fit *fitting.Fit) {
 		fit.AddSparseLabels(rows, &r.bad, r.batchOrigin(run), r.labelTexts(run.data))
 	}
 	if r.applier != nil {
+		// This weights, scales and hashes the values in place, and empties the bad rows.
 		r.applier.ApplySparse(rows, &r.bad)
 	}
+	// Recoding turns the labels of the files into those that the model learns, such as its classes. Unlabeled rows are
+	// read for prediction, and need none.
 	if r.applier != nil && !r.schema.source.Unlabeled {
 		r.applier.RecodeSparse(rows, &r.bad, r.labelTexts(run.data))
 	}
@@ -137,6 +142,7 @@ func (r *rowParser) appendGroups(dst []uint64, run rowRun) ([]uint64, error) {
 		return nil, err
 	}
 	column := &r.table.Columns[0]
+	// A dictionary-encoded column becomes a plain one, with a value for each row.
 	column.Expand()
 	var text []byte
 	for row := range r.table.Rows {

@@ -72,10 +72,12 @@ func (l *rowLocator) eachRun(ctx context.Context, first, rows int64, buffer *ext
 		file := split.File
 		run := rowRun{file: &l.files[file], layout: l.layouts[file], fileIndex: file,
 			data: e.Data, skip: e.Skip, offset: e.Offset, line: e.Line, first: first, rows: e.Rows}
+		// Part numbers the splits of a file from 0.
 		run.atFileStart = from == 0 && split.Part == 0
 		if run.typed() {
 			err = eachBlock(run, each)
 		} else {
+			// The last line of a file may lack its newline, which EndLine adds.
 			run.data = rawfile.EndLine(run.data)
 			err = each(run)
 		}
@@ -138,7 +140,8 @@ func (l *rowLocator) extent(ctx context.Context, first, rows int64, buffer *[]by
 	fetch := func(rows int64, buffer *[]byte) (*Extent, error) {
 		return l.store.extent(ctx, split, from, min(from+rows, split.Rows), buffer)
 	}
-	// Only text from other trainers is read ahead.
+	// Only text from other trainers is read ahead. Unpacked.Format is the form of a file's rows once they are decoded,
+	// and Decoded says that this process holds the split itself.
 	if l.layouts[split.File].Unpacked.Format == format.Typed.Name || l.ahead.disabled.Load() ||
 		l.store.Decoded(split.SplitID) {
 		return fetch(rows, buffer)

@@ -27,10 +27,7 @@ import (
 //
 // The model is the trained one that reads the data, if any, and its inputs are the fields that it makes features of.
 // InfersFields says that the columns come from all lines; jobs with older data rules take only those in the beginning
-// of each file. For jsonl, s.kinds has only the fields that are not read, and Tags are the fields with arrays of
-// strings. A name is folded by putting it in lower case and trimming its spaces. The speller knows the names that the
-// job or the model needs, and gives a field that folds to one of them that spelling. Source.Like is set for the later
-// segments of a stream, which get the columns of its first rows.
+// of each file.
 
 // mergeFields sets the columns of jsonl files. If fields is nil, it first reads all lines to find them, unless the
 // beginnings of the files already have all inputs of the model.
@@ -41,16 +38,20 @@ func (sc *Scanner) mergeFields(ctx context.Context, s *Schema, fields *fileheade
 		}
 	}
 	if fields != nil {
+		// For jsonl, kinds has only the fields that are not read. Tags are the fields with arrays of strings.
 		s.names = slices.Clip(fields.Names)
 		s.kinds = fields.Kinds
 		s.unpacked.Tags = fields.Tags
 	}
+	// The policy decides which columns are read (Selects). MatchesNames says that names match in any case, which is so
+	// except in an interrupted job that has begun under older rules.
 	if sc.listing.policy.MatchesNames {
 		if err := s.respellFields(); err != nil {
 			return err
 		}
 	}
 	if fields != nil {
+		// Earlier has the columns and labels of the model in model.init, and is empty without a warm start.
 		earlier, err := feature.UnpackEarlier(sc.source.Spec.Earlier)
 		if err != nil {
 			return err
@@ -61,10 +62,13 @@ func (sc *Scanner) mergeFields(ctx context.Context, s *Schema, fields *fileheade
 			})
 		}
 	}
+	// Like is set for the later segments of a stream. These may have no fields, since they get the columns of its first
+	// rows.
 	if len(s.names) == 0 && sc.source.Like == nil {
 		return sc.noFieldsError(ctx)
 	}
 	s.names = s.withStringVectors(s.names)
+	// Only a stream has expected names: the columns that its rows must have even if their files lack them.
 	s.addNames(sc.listing.expectedNames())
 	// The elements of a vector v are the columns v.0, v.1 and so on.
 	known := table.NewIndex(s.names)
@@ -95,7 +99,9 @@ func (s *Schema) withStringVectors(names []string) (all []string) {
 	return all
 }
 
-// hasModelInputs reports whether the columns that are known include all inputs of the model that predicts.
+// hasModelInputs reports whether the columns that are known include all inputs of the model that predicts. They must
+// also include those in Source.Keep, which are passed through to the predictions. It is false for labeled data, and
+// while there is no trained model, whose preprocessing t is.
 func (s *Schema) hasModelInputs() bool {
 	t := s.policy.Transform()
 	if t == nil || !s.source.Unlabeled || len(t.Inputs()) == 0 {
@@ -126,6 +132,7 @@ func (sc *Scanner) readFields(ctx context.Context) (*fileheader.JSONFields, erro
 			all.Merge(s)
 		}
 	}
+	// keyNames are the keys of key=value directories, which become further columns.
 	return sc.listing.headerReader().FieldsOf(all, len(sc.listing.keyNames)), nil
 }
 
@@ -167,10 +174,15 @@ func (s *Schema) withRareInputs(t *feature.Transform) []string {
 }
 
 // respellFields gives the fields of jsonl their needed names. Other fields of several files are spelled as in the
-// first. Fields that differ only in case stay distinct if a line has both. It also sets s.exactFields.
+// first. Fields that differ only in case stay distinct if a line has both. It also sets s.exactFields, the folded names
+// that match only as they are spelled. A name is folded by putting it in lower case and trimming its spaces. The needed
+// names are those that the job or the model uses, and s.speller knows them.
 func (s *Schema) respellFields() error {
 	twins := map[string]bool{}   // the folded names that some line has in two spellings
 	first := map[string]string{} // the first spelling of each other folded name
+	// A layout says where a file has the columns, and distinct has each layout once. Its Twins are the fields that
+	// share a line with one that differs only in case. Match fails if it is ambiguous which of them a needed name
+	// means.
 	for _, l := range s.distinct {
 		if _, err := s.speller.Match(l.Twins); err != nil {
 			return param.Errorf(param.Invalid, "%s: %w", l.path, err)
@@ -184,6 +196,8 @@ func (s *Schema) respellFields() error {
 		if twins[fold] {
 			return name
 		}
+		// Spellings has the needed names that fold like this one. Of returns the needed name if there is exactly one,
+		// and otherwise the name itself. With a single layout there is only one file, and so no other to agree with.
 		if len(s.speller.Spellings(name)) > 0 || len(s.layouts) == 1 {
 			return s.speller.Of(name)
 		}

@@ -118,6 +118,7 @@ func (a *sparseAdder) visitChunks(s sparseAddend, visit func(p *sumChunk)) {
 			p.counts = s.counts[at : at+m]
 		}
 		for f, values := range s.values {
+			// BeginSum stores 0 + x. Unlike a copy it turns -0 into 0, as the sum in a block does.
 			linalg.BeginSum(p.values[f*m*a.width:][:m*a.width], values[at*a.width:][:m*a.width])
 		}
 		visit(&p)
@@ -148,6 +149,7 @@ func (a *sparseAdder) addToBlock(s *sparseAddend, number uint32) {
 	} else {
 		m = a.block.mark(s, number, a.columnBits)
 		for f, values := range s.values {
+			// Add adds the width values of each of these columns to that column's row of the table.
 			a.table(f, number).Add(s.offsets[:m], values[:m*a.width])
 		}
 	}

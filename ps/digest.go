@@ -21,6 +21,7 @@ const digestColumns = 1 << 10
 // Digest returns a checksum of the range's counters and of the state of some columns, or of all columns if
 // none are given. A range and its replica have the same digest after the same updates.
 func (r *Range) Digest(offsets []uint32) uint32 {
+	// total has the rows and the loss of all contributions that were applied.
 	counters := []uint64{uint64(r.version), uint64(r.applied), uint64(r.total.Rows), math.Float64bits(r.total.Loss)}
 	sum := checksum.Update(0, buffer.View[byte](counters))
 	// Only a full-batch method has a state. It is a growingState if it allocates memory as it meets columns.

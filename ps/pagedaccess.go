@@ -130,6 +130,8 @@ func (t *pagedStore) makeWritable(offsets []uint32) {
 	}
 	runtime.KeepAlive(sum)
 	for len(offsets) > 0 {
+		// The first k keys are in one page. copyOnWrite gives that page rows of its own if a frozen copy shares them,
+		// and insert adds rows for those of the keys that have none.
 		k := inPage(offsets)
 		p := &t.pages[offsets[0]>>pageBits]
 		t.copyOnWrite(p)

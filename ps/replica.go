@@ -16,9 +16,9 @@ import (
 // in which they were applied.
 //
 // A Push lists columns, each of Width parameters, and has Pushed() floats for each parameter. One that sums several
-// workers has the first one's term in Term, and the others' in Others. An update rule also needs to know how many
-// workers touched each column, so its updates carry these counts. A full-batch method, for which r.round.teams is set,
-// needs none.
+// workers has the first one's term in Term, and the others' in Others. An update rule, such as SGD, is also told how
+// many workers touched each column, for example to skip those that none did. So its updates carry these counts. A
+// full-batch method, for which r.round.teams is set, needs none.
 
 // updateLog records the updates of a primary range until its driver sends them to the replica.
 type updateLog struct {
@@ -56,7 +56,8 @@ func (r *Range) SetReplicating(on bool) {
 // memory.
 func (r *Range) DrainUpdates() []Push { return r.updates.drain() }
 
-// clone returns a deep copy without Done.
+// clone returns a deep copy without Done. Done tells the owner of a push that its memory is free again, and Release
+// calls it.
 func (p *Push) clone() Push {
 	c := *p
 	c.Others = slices.Clone(p.Others)
@@ -92,6 +93,8 @@ func (r *Range) applySum() PartialSum {
 	if t, ok := r.parameters.(*sparseParameters); ok {
 		return t.sumDuring(r.apply)
 	}
+	// apply consumes the sum, so it runs after the copy is made. sumToAll returns the values with the single count
+	// already appended, or nil unless every contribution had all columns.
 	defer r.apply()
 	if t, ok := r.parameters.(*denseParameters); ok {
 		if all := t.sumToAll(); all != nil {
@@ -104,6 +107,7 @@ func (r *Range) applySum() PartialSum {
 // ApplyReplicated applies an update from the primary's DrainUpdates to a replica. Duplicates are ignored. The
 // errors are those of Push.
 func (r *Range) ApplyReplicated(p *Push) error {
+	// A team is the consecutive workers whose contributions a push sums.
 	if !p.team().Valid(r.spec.Workers) {
 		p.Release()
 		return r.spec.errorf(param.Invalid, "invalid team of %d workers starting at worker %d", p.team().Size, p.Worker)
@@ -131,6 +135,7 @@ func (r *Range) ApplyReplicated(p *Push) error {
 	toAll = toAll && m == 0 && len(p.Change) > 0
 	if toAll {
 		m = 1
+		// dense.change is the store's buffer for the sum of a round, with the pushed floats of all parameters.
 		pushed = len(dense.change)
 	}
 	if p.Round != param.Round(r.version) || 1+len(p.Others) != r.spec.Workers || len(p.Change) != pushed+m || p.Rows < 0 {
@@ -144,6 +149,7 @@ func (r *Range) ApplyReplicated(p *Push) error {
 	if !linalg.FiniteScalar(p.Loss) || !linalg.Finite(p.Change) {
 		return r.spec.errorf(param.Diverged, "NaN or Inf in the replicated update for version %d", p.Round+1)
 	}
+	// Both put a finished sum into the store, in the way that a range that has moved gets its half-finished round back.
 	if toAll {
 		dense.resumeToAll(p.Change)
 	} else {

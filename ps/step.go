@@ -76,7 +76,7 @@ func (l *progressLog) current(solver any, rows int64) *optim.Progress {
 }
 
 // recordEpoch appends the Step of the epoch that has just ended. rows are those of its last round, and before is the
-// result of current before that round was applied.
+// result of current before that round was applied, which is nil unless the solver is a ProgressReporter.
 func (l *progressLog) recordEpoch(solver any, epochs int, rows int64, before *optim.Progress) {
 	if reporter, ok := solver.(ValidationReporter); ok && reporter.Validation() != "" {
 		l.appendStep(epochs, Step{Known: true, Accepted: true, Validation: reporter.Validation()})
@@ -89,6 +89,8 @@ func (l *progressLog) recordEpoch(solver any, epochs int, rows int64, before *op
 	}
 	l.restored = optim.Progress{}
 	now := l.current(solver, rows)
+	// The epoch's pass was made with the fold and the weight from before, since applying it may have begun another
+	// fold.
 	step := Step{
 		Known:    true,
 		Accepted: !before.Auxiliary && now.Objective != before.Objective, // only an accepted point changes it

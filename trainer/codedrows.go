@@ -131,6 +131,7 @@ func (c *codedRows) withBlock(ctx context.Context, n int, use func(*blockReader)
 		if err != nil {
 			return err
 		}
+		// The item that is replaced is nil, lost, or another goroutine's copy of the same block. Free accepts nil.
 		c.items[n].Swap(c.store.Put(r.block)).Free()
 	}
 	use(r)
@@ -193,6 +194,7 @@ func (h *Host) EachBlock(a Assignment, visit func(i int, b *coded.Block)) error 
 	var buffer rowstore.Buffer[coded.Block]
 	for n := first; n < c.first[a.Worker()+1]; n++ {
 		err := h.data.withStandardized(a.Context(), n, &buffer, func(b *coded.Block) {
+			// This counts the rows as the worker's progress, and the time since its last note as reading.
 			worker.noteLoaded(b.Rows())
 			visit(n-first, b)
 		})
@@ -232,7 +234,8 @@ func (d *datasets) withStandardized(ctx context.Context, n int, buffer *rowstore
 	return nil
 }
 
-// BlockRows returns the most rows that LoadSetBlock takes, or 0 if it cannot be used.
+// BlockRows returns the most rows that LoadSetBlock takes, or 0 if it cannot be used. h.data.unweighted loads the
+// training data without class weights.
 func (h *Host) BlockRows() int64 {
 	if loader, ok := h.data.unweighted.(BlockLoader); ok {
 		return loader.BlockRows()
@@ -257,7 +260,8 @@ func (h *Host) LoadSetBlock(a Assignment, set plan.Set, shards []plan.Shard) (*c
 }
 
 // targetsOf returns the standardized labels, weights and exposures of a reader's block. They are stored if computing
-// them would take a good part of each pass. That is so with an offset or with class weights.
+// them would take a good part of each pass. That is so with an offset or with class weights. An offset is a column
+// (data.offset) that is added to the margin, and that ApplyToTargets has to move out of the features.
 func (d *datasets) targetsOf(r *blockReader) batch.CSR {
 	item := &d.coded.scaled[r.number]
 	if stored := rowstore.Get(item.Load(), &r.targets); stored != nil {

@@ -62,7 +62,8 @@ func (e *evaluator) evaluateUnits(ctx context.Context, units []plan.Unit) error 
 	if err != nil || len(units) == 0 {
 		return err
 	}
-	// The unit's number differs between trainers, and so makes them begin to read at different servers.
+	// With readsPerShard the model is too large to read whole, and its weights stay nil. The unit's number differs
+	// between trainers, and so makes them begin to read at different servers.
 	model, err := e.reader.readModel(ctx, e.reader.readsPerShard(), units[0].Number)
 	if err != nil {
 		return err
@@ -101,6 +102,7 @@ func (e *evaluator) evaluate(ctx context.Context, u plan.Unit, model evaluationM
 	manifest, shards := e.data.dataOf(u.Set)
 	// share is the fraction of the rows whose residuals are sampled, or 0 for none.
 	share := e.residualShare(u.Set)
+	// If the trainer keeps the unit's rows in compact form, as coded blocks, some models can evaluate them as they are.
 	if share == 0 && e.evaluatesBlocks(u, model) {
 		return e.evaluateBlocks(ctx, u, model)
 	}
@@ -128,6 +130,7 @@ func (e *evaluator) evaluate(ctx context.Context, u plan.Unit, model evaluationM
 		if err != nil {
 			return nil, fmt.Errorf("load data shard %d: %w", s.ID, err)
 		}
+		// This selects the rows of the set, except those of weight 0 whose features were not read.
 		keep := e.data.measuredRows(u.Set, rows)
 		// The saved model subtracts a center from columns that lie far from 0, so the evaluation does too.
 		rows = model.centers.Apply(rows)
@@ -138,6 +141,7 @@ func (e *evaluator) evaluate(ctx context.Context, u plan.Unit, model evaluationM
 		// Rows are also collected if their parameters must be fetched, which saves round trips.
 		if model.weights == nil || runs || joined {
 			collectRows(&collected, rows, s, keep)
+			// The rows wait until they have collectedNonzeros nonzeros, or the unit ends.
 			if collected.Rows() == 0 || len(collected.Columns) < e.reader.collectedNonzeros() && i+1 < len(measured) {
 				continue
 			}
@@ -203,6 +207,7 @@ func (e *evaluator) measure(model Model, set plan.Set, rows *batch.CSR, keep fun
 	model.Evaluate(rows, func(i int) bool { return keep(i) && known(i) }, weights, into)
 	asFirst := *rows
 	unseen := metric.NewSummary(0)
+	// With ByCount a row's weight is a number of identical rows, and both summaries must count alike.
 	unseen.ByCount = into.ByCount
 	// With ExpectedLabel, numeric labels are learned as classes, and the prediction is their expected value. That can
 	// be compared with any real label, so the labels stay.
@@ -215,7 +220,8 @@ func (e *evaluator) measure(model Model, set plan.Set, rows *batch.CSR, keep fun
 
 // evaluationsAtOnce returns how many units are evaluated at a time. If the model was read whole, they need little
 // memory of their own, and each core gets one. Otherwise each needs memory for the parameters that it fetches, which is
-// estimated separately for topic models (inParts).
+// estimated separately for topic models (inParts). atOnce returns how many tasks of so many bytes fit, up to one for
+// each core.
 func (e *evaluator) evaluationsAtOnce(model evaluationModel) int {
 	switch {
 	case model.weights != nil:

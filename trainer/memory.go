@@ -11,10 +11,8 @@ import (
 // many workers or batches run at a time, and fails the job with advice if even one round does not fit. minibatchLoop
 // and fullBatchDriver ask it in each round. None of these decisions changes a result.
 //
-// The host runs one job on one trainer. A key is one parameter, a column has Plan.Width keys, and Config.Pulled is the
-// number of floats that are pulled for each key. A block is the memory of one mini-batch, and the host's blockPool
-// limits how many are in use. The members are the host's workers under a full-batch method. Their contributions are
-// added in pairs along a binary tree, so a sum may have to wait for the one beside it. All sizes are in bytes.
+// The host runs one job on one trainer. A key is one parameter, and Plan.Keys is their number in the model. A column
+// has Plan.Width keys, and Config.Pulled is the number of floats that are pulled for each key. All sizes are in bytes.
 
 // MemoryGuard keeps a host within the memory of its node.
 type MemoryGuard interface {
@@ -50,7 +48,8 @@ type WorkerSizer interface {
 	WorkerBytes() int64
 }
 
-// concurrency returns how many of some members compute at a time.
+// concurrency returns how many of some members compute at a time. The members are the host's workers under a full-batch
+// method.
 func (d *fullBatchDriver) concurrency(members int) int {
 	return min(members, d.host.memory.atOnce(d.workerBytes()))
 }
@@ -126,6 +125,7 @@ func (b *memoryBudget) require(bytes int64, purpose, advice string) error {
 func (b *memoryBudget) requireRound(bytes, keys int64, purpose, advice string) (largest int64, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	// The Footprint checks an estimate of all that the job will need, and the guard what is free at the moment.
 	if f := b.config.Footprint; f != nil && b.err == nil && bytes > b.round {
 		b.err = f.Admit(bytes, keys, b.evaluationBytes(), advice)
 	}
@@ -169,7 +169,8 @@ func (b *memoryBudget) batchBytes(keys int64, rows int) int64 {
 }
 
 // blockLimit returns how many batches of a size the host works on at a time. That is at least one for each core, unless
-// they would take more than a third of the host's memory.
+// they would take more than a third of the host's memory. A block is the memory of one mini-batch. blocksFor is the
+// number that keeps the cores busy: four for each, or more if the batches are small.
 func (b *memoryBudget) blockLimit(batchBytes int64) int {
 	room := int64(b.cores) * max(batchBytes, batchBytesPerCore)
 	if b.limit > 0 {
@@ -200,13 +201,15 @@ func (h *Host) admitBatch(bytes int64, keys int) error {
 	}
 	largest, err := h.memory.requireRound(bytes, int64(keys), "the %d parameters of a batch", advice)
 	if err == nil && largest > 0 {
+		// h.blocks is the pool from which workers take the memory of their batches.
 		h.blocks.setLimit(h.memory.blockLimit(largest))
 	}
 	return err
 }
 
 // PartialSums returns how many contributions a host has at most, if concurrent of its workers compute at a time:
-// theirs, and one that waits on each level of the reduction tree.
+// theirs, and one that waits on each level of the reduction tree. Contributions are added in pairs along that binary
+// tree, so a sum may have to wait for the one beside it.
 func PartialSums(workers, concurrent int) int64 {
 	return int64(min(workers, concurrent+bits.Len(uint(max(1, workers)-1))))
 }
@@ -226,6 +229,7 @@ func (b *memoryBudget) admitFullBatch(keys int64, workers int, workerBytes int64
 
 // admitRound checks the memory for a round that pulls so many parameters by key.
 func (d *fullBatchDriver) admitRound(keys int) error {
+	// present are the members that take part in this round.
 	present, _ := d.group.Present()
 	method, ok := d.method().(MemoryEstimator)
 	if !ok {

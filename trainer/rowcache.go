@@ -94,6 +94,7 @@ func (c *hostRowCache) keepsShards() bool {
 
 // read stores a worker's rows, and records their columns.
 func (c *hostRowCache) read(of Assignment) error {
+	// Pass lists all shards of the worker. The reader's prepare loads them, and fills o.
 	o := &workerRowCache{shards: c.host.config.Plan.Pass(of.Worker())}
 	r := c.newReader(of, o)
 	defer r.close()
@@ -146,6 +147,8 @@ func (c *hostRowCache) partition() (keys *ColumnPartition, changed bool) {
 	pulled := int(p.Train.Columns) + c.tail
 	// The host pulls the union of its workers' columns, unless one of them has all, or the union has nearly all.
 	if !slices.ContainsFunc(workers, func(o *workerRowCache) bool { return o.columns == nil }) {
+		// A worker's list of columns is stored in encoded form. Mark adds columns to the index, and Number gives them
+		// their positions and returns them in ascending order.
 		places := batch.NewColumnIndex(p.Train.Columns)
 		for _, o := range workers {
 			places.Mark(o.columns.decode())
@@ -159,8 +162,9 @@ func (c *hostRowCache) partition() (keys *ColumnPartition, changed bool) {
 			pulled = len(c.pulled)
 		}
 	}
-	// The positions of the pulled columns have changed, so each worker's pulledSet is made again. Its selections, the
-	// subsets that the Gibbs sampler updates, are made again when they are next needed.
+	// The positions of the pulled columns have changed, so each worker's pulledSet, the positions of its own columns
+	// and of the tail, is made again. Its selections, the subsets that the Gibbs sampler updates, are made again when
+	// they are next needed.
 	parallel.Do(len(workers), len(workers)*pulled, func(i int) {
 		o := workers[i]
 		o.selections = nil
@@ -175,6 +179,8 @@ func (c *hostRowCache) partition() (keys *ColumnPartition, changed bool) {
 	for _, o := range workers {
 		c.widest = max(c.widest, o.pulledSet.count())
 	}
+	// A round that does not fit in memory fails the job. A ColumnPartition is a list of columns split by range, and
+	// host.ranges makes that of none, of all or of some.
 	if c.host.memory.admitFullBatch(int64(pulled)*int64(p.Width), len(workers), c.workerBytes()) != nil {
 		return c.host.ranges.None(), true // the driver ends the workers
 	}
@@ -189,6 +195,8 @@ func (c *hostRowCache) setOf(columns []uint32) columnSet {
 	if c.places == nil {
 		return newColumnSet(int(c.host.config.Plan.Train.Columns)+c.tail, columns)
 	}
+	// Of turns the model's numbers into positions. The bias, which is beyond the data's columns, gets the first of the
+	// tail.
 	return newColumnSet(len(c.pulled), c.places.Of(columns[:0], columns))
 }
 

@@ -44,7 +44,8 @@ type BlockEvaluator interface {
 // Learner computes the contribution of a mini-batch.
 type Learner interface {
 	// Learn returns the contribution of a block and the sum of its losses. state has the slot-major parameters of the
-	// block's columns. The result may reuse its memory, and is valid until the worker's next call.
+	// block's columns. The result may reuse its memory, and is valid until the worker's next call. The contribution,
+	// change, is a sum of gradients, or what the worker's local steps have changed.
 	Learn(b *batch.Block, state []float32) (change []float32, loss float64)
 }
 
@@ -77,7 +78,8 @@ type SelfStopper interface {
 // probabilities.
 type Finisher interface {
 	// Finish converts the servers' tail to that of the saved model, in place, and returns a function that does the same
-	// for whole columns from first on. That is safe for concurrent use. The error is that of scan.
+	// for whole columns from first on. That is safe for concurrent use. The error is that of scan. With scan it can
+	// read the parameters of all columns first, such as to sum them.
 	Finish(tail []float32, scan ColumnScan) (convert func(first uint32, columns []float32), err error)
 }
 

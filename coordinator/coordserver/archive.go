@@ -28,7 +28,8 @@ import (
 // read. It is several messages of Watch.
 const archiveAfter = 2 * time.Second
 
-// noteEndLocked has a job archived later. Without a store it is never archived.
+// noteEndLocked has a job archived later. If the coordinator has no data directory (persists is false), it is never
+// archived.
 func (jd *jobDriver) noteEndLocked(r *jobRecord) {
 	if jd.persists() {
 		jd.ended = append(jd.ended, r)
@@ -65,6 +66,7 @@ func (r *jobRecord) archive() {
 	}
 	r.archived = true
 	r.events = nil
+	// Only the job's report needs the nodes that have had orders.
 	r.orderedNodes = nil
 	r.outcome = &parleyv1.Outcome{
 		Fault:         r.outcome.GetFault(),
@@ -73,6 +75,7 @@ func (r *jobRecord) archive() {
 		Task:          r.outcome.GetTask(),
 		HasCheckpoint: r.outcome.GetHasCheckpoint(),
 	}
+	// written remembers what the store has been given, so that a write can leave out what has not changed.
 	r.written.state = nil
 	r.written.events = 0
 	state := r.machine.State()
@@ -83,6 +86,7 @@ func (r *jobRecord) archive() {
 		state.Lanes = coordinator.Lanes{}
 		state.Stalls = nil
 		state.Timing = &coordinator.Timing{Utilization: r.machine.Timing().Utilization}
+		// This machine has no workers, ranges or data, and only reports the final status.
 		r.machine = coordinator.Ended(r.id, r.job, coordinator.Limits{}, state)
 	}
 }
@@ -96,6 +100,7 @@ func (s *Server) withDetailsLocked(r *jobRecord) (*jobRecord, error) {
 	s.mu.Unlock()
 	dir := filepath.Join(s.store.dir, string(r.id))
 	now := time.Now()
+	// The placeholder stands for the job's settings until loadJob has read them. catch returns a panic as an error.
 	full := newRecord(r.id, placeholderJob(r.id), s.config, now, now)
 	var err error
 	panicked := s.catch(r.id, func() {

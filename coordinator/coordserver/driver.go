@@ -36,7 +36,8 @@ func (jd *jobDriver) resetLocked() {
 	jd.ended = nil
 }
 
-// stepLocked gives a job's machine an input, and persists and dispatches what follows from it.
+// stepLocked gives a job's machine an input, and persists and dispatches what follows from it. guardLocked calls a
+// function, and fails the job if that panics.
 func (jd *jobDriver) stepLocked(r *jobRecord, input func()) {
 	jd.guardLocked(r, input)
 	jd.markDirtyLocked(r)
@@ -47,6 +48,7 @@ func (jd *jobDriver) stepLocked(r *jobRecord, input func()) {
 // again.
 func (jd *jobDriver) markDirtyLocked(r *jobRecord) {
 	jd.loads.changed[r] = true
+	// A coordinator without a data directory persists nothing, so its jobs are never dirty.
 	if jd.persists() && !r.dirty {
 		r.dirty = true
 		jd.unwritten = append(jd.unwritten, r)
@@ -59,6 +61,8 @@ func (jd *jobDriver) markDirtyLocked(r *jobRecord) {
 func (jd *jobDriver) setMachineLocked(r *jobRecord, m *coordinator.Machine) {
 	r.machine = m
 	r.tasks = nil
+	// The machine asks what other jobs have on a node in order to prefer the less loaded nodes. With CheckSaver it
+	// refuses, before training, a model that the coordinator's node could never save.
 	m.SetOtherLoad(func(node param.NodeID) coordinator.NodeLoad { return jd.loadExcludingLocked(r, node) })
 	m.SetSaverCheck(jd.config.CheckSaver)
 	jd.markDirtyLocked(r)
@@ -104,6 +108,7 @@ func (jd *jobDriver) takeOutputLocked(r *jobRecord) {
 		jd.packAheadLocked(r)
 	}
 	r.tasks = append(r.tasks, r.machine.TakeTasks()...)
+	// stopped says that the Server is shutting down, and may start no more goroutines.
 	if len(r.tasks) > 0 && !r.runningTasks && !jd.stopped {
 		r.runningTasks = true
 		jd.tasks.Go(func() { jd.runTasks(r) })

@@ -66,7 +66,8 @@ func (l *loadMeter) note(m coordinator.Member, h *parleyv1.Heartbeat) {
 	l.since = now
 }
 
-// underLoad reports whether the node was under load when it was last heard.
+// underLoad reports whether the node was under load when it was last heard. A node that is idle, which means that its
+// last heartbeat has reported no work, never is.
 func (x *session) underLoad() bool {
 	return !x.idle && x.heartbeat.last.Sub(x.load.loadedAt) <= loadMemory
 }

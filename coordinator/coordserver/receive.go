@@ -34,11 +34,13 @@ func (s *Server) receive(stream parleyv1.Control_SessionServer, x *session) erro
 		switch p := m.GetPiece(); {
 		case p.GetAttachment() > 0:
 			err = attached.Add(p)
+			// The agent has only a window of such pieces under way, and each acknowledgement lets it send another.
 			ack := &parleyv1.HeartbeatAck{Attachment: true}
 			x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Ack{Ack: ack}})
 		case p != nil:
 			err = pieces.Add(p, m)
 		default:
+			// If the bulk of m was sent ahead, this puts it back into m.
 			err = attached.Restore(m)
 		}
 		if err == nil {
@@ -74,7 +76,8 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 		return nil
 	}
 	now := s.nowLocked()
-	// The silence that has just ended is evidence of overload, which may excuse that of other nodes.
+	// The silence that has just ended is evidence of overload, which may excuse that of other nodes. That of an idle
+	// node, which has no work, is not: it sends heartbeats less often anyway.
 	if !x.idle {
 		x.overload.note(now, now.Sub(x.heartbeat.last))
 	}
@@ -90,6 +93,7 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 		x.acknowledge(now, m.GetHeartbeat().GetSequence(), s.nodes.silentAddresses(), vacant)
 		x.noteHeartbeat(now, m.GetHeartbeat())
 		s.nodes.noteHeard(now, m.GetHeartbeat().GetHeard())
+		// Measure records the node's counters, such as its processor time, for the utilization in each job's report.
 		for _, active := range s.jobs.active { // an idle node's heartbeat mentions no job
 			active.machine.Measure(x.member)
 		}
@@ -100,6 +104,8 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 	case panicked != nil:
 		s.driver.abortLocked(r, panicked)
 	default:
+		// Saved responds to an order to write the model, or to one that only compares it with the output's current
+		// version.
 		if saved := m.GetSaved(); saved != nil && len(saved.GetComparison()) == 0 { // a comparison saves nothing
 			r.modelBytes = saved.GetBytes()
 		}
@@ -118,7 +124,8 @@ func (s *Server) respondLocked(now time.Time, r *jobRecord, x *session, response
 	s.driver.stepLocked(r, func() {
 		before := r.machine.Job()
 		// A job that reads tables, such as those of Delta Lake, is pinned to the versions that its first scan response
-		// names. While the trainers share the scan, that response has come already.
+		// names. SharesScan is true from the listing of the files until the manifest is assembled, so that response has
+		// then come already.
 		pins := !r.machine.SharesScan()
 		r.machine.Step(now, x.member.Node, response)
 		// The machine has pinned the versions of the job's tables, so the stored job must do the same.

@@ -70,6 +70,8 @@ func (jd *jobDriver) requeueLocked(r *jobRecord, reason string) {
 	jd.config.Logger.Warn("job returns to the queue", "job", r.id, "reason", reason)
 	r.blankOrders() // they belong to the plan of the old machine
 	jd.setMachineLocked(r, r.machine.Requeue(now, reason))
+	// packed caches the encoded manifests for the old machine's orders. The new machine has no members yet, so it is
+	// told of all nodes that no longer wait for the first test of their address (isChecked).
 	r.packed = nil
 	r.join(now, jd.nodes.filter(isChecked))
 }
@@ -81,6 +83,7 @@ func (jd *jobDriver) retryShortageLocked(r *jobRecord, shortage *param.Shortage)
 	node := jd.nodes.byNode[shortage.Node]
 	state := &r.sharing
 	if node != nil {
+		// If the node dies right after this, the shortage explains it, and no other job is suspected.
 		node.shortageAt = jd.nowLocked()
 	}
 	switch {
@@ -89,6 +92,7 @@ func (jd *jobDriver) retryShortageLocked(r *jobRecord, shortage *param.Shortage)
 		state.Rivals = shortage.Rivals
 		state.Alone = state.Suspect || state.Shortages >= maxShortages
 		jd.requeueLocked(r, fmt.Sprintf("node %s has no memory for it beside %s", shortage.Node, listJobs(state.Rivals)))
+	// No other job is to blame, so the node is too small. mayUse ensures that TooSmall grows with each retry.
 	case node != nil && r.mayUse(node) && jd.nodes.hasLarger(node):
 		state.TooSmall = node.member.Memory
 		state.Rivals = nil
@@ -111,7 +115,8 @@ func isLarger(x *session, bytes int64) bool {
 }
 
 // hasLarger reports whether a job could do without the node small and all others of its size: a larger trainer and a
-// larger server are usable. It is false if the node's memory is unknown, or if it has neither role.
+// larger server are usable. It is false if the node's memory is unknown, or if it has neither role. A node is usable
+// unless it is about to leave (draining), or others cannot connect to it.
 func (t *sessionTable) hasLarger(small *session) bool {
 	larger := t.filter(func(x *session) bool {
 		return isLarger(x, small.member.Memory) && !x.draining && x.member.Unreachable == ""
@@ -164,8 +169,9 @@ func (t *jobTable) waitsForStream(r *jobRecord, limits QueueLimits) bool {
 }
 
 // exclusiveJob returns the job for which all others have to wait, or nil. That is a job with Alone, preferably one that
-// runs. One that waits for an endless stream does not count. Among suspects the largest comes first, since it is the
-// most likely to end the suspicion.
+// runs. One that waits for an endless stream does not count. Among suspects, the jobs that may have killed nodes, the
+// one that had the most memory on its last dead node (bytesAtDeath) comes first, since it is the most likely to end the
+// suspicion.
 func (t *jobTable) exclusiveJob(limits QueueLimits) (first *jobRecord) {
 	for _, r := range t.active {
 		switch {
@@ -221,7 +227,7 @@ func (jd *jobDriver) reviewSharingLocked(r *jobRecord) {
 		return
 	}
 	// A job that runs alone is cleared once it has a checkpoint beyond Reached. A stream that has learned from all rows
-	// that have arrived has come as far as it can, so it is cleared even if it only has Deaths.
+	// that have arrived (AwaitsRows) has come as far as it can, so it is cleared even if it only has Deaths.
 	if _, saved := r.machine.Position(); !r.machine.AwaitsRows() && (!state.Alone || saved <= state.Reached) {
 		return
 	}

@@ -35,7 +35,8 @@ type storeWriter struct {
 	flushing sync.Mutex
 }
 
-// run persists changes as they occur, until done is closed. It then writes what is left.
+// run persists changes as they occur, until done is closed. It then writes what is left. It returns at once if the
+// coordinator has no data directory.
 func (w *storeWriter) run(done <-chan struct{}) {
 	if !w.persists() {
 		return
@@ -65,6 +66,7 @@ func (w *storeWriter) writeAll(urgent bool) (failed error) {
 	w.mu.Unlock()
 	for _, p := range list {
 		w.store.writing.Lock()
+		// Under the lock the write was only captured. change returns the files to write.
 		c, err := p.change()
 		// The parts of large dictionaries go first, so that a stored manifest of data never names one that is missing.
 		if err == nil {
@@ -101,6 +103,8 @@ func (w *storeWriter) takeWritesLocked(urgent bool) (list []pendingWrite) {
 		var p pendingWrite
 		var ordersWait, changed bool
 		capture := func() {
+			// nextWrite returns the changes and marks them as written. replicated says that the coordinator is in a
+			// Raft group, and only then does the stored state list the replicas of ranges.
 			ordersWait = w.driver.mustPersistFirstLocked(r)
 			p, changed = r.nextWrite(w.replicated())
 		}
@@ -115,6 +119,7 @@ func (w *storeWriter) takeWritesLocked(urgent bool) (list []pendingWrite) {
 			w.driver.releaseOrdersLocked(r, len(r.orders))
 		default:
 			if ordersWait {
+				// The write releases the orders that wait now. ordersAwaitWrite keeps later ones from overtaking them.
 				p.orders = len(r.orders)
 				r.ordersAwaitWrite = true
 			}
@@ -158,6 +163,7 @@ func (w *storeWriter) finishWrite(p pendingWrite, err error) {
 	if p.delivered && (err == nil || !w.replicated()) {
 		r.delivery.removeClaim(r)
 	}
+	// p.outcome is set in the write that stores the job's end.
 	if err == nil || p.outcome != nil && !w.replicated() {
 		w.driver.releaseOrdersLocked(r, p.orders)
 	}

@@ -275,6 +275,7 @@ func (t *Table) Tick(now time.Time, conditionOf func(param.NodeID) Condition) []
 	}
 	t.changed = false
 	before := t.leftOut
+	// choose decides anew, from the broken links, which nodes get no work.
 	t.leftOut = t.choose()
 	return differing(before, t.leftOut)
 }

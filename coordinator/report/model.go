@@ -34,6 +34,9 @@ func Model(j *job.Job, hooks kind.Hooks, machine *coordinator.Machine, version s
 	// linear says that a search has fallen back to a linear model, which is to be saved as one of the requested kind.
 	p, linear := machine.SavedPlan()
 	train := p.Train
+	// The saved job has its addresses redacted (Public). It lacks what is only needed to run it: the columns of a warm
+	// start's model (Earlier), and the settings of the quasi-Newton method (Path). Kernels names the numerical kernels
+	// that this node uses.
 	m := &artifact.Model{
 		Kind:         j.Model.Kind,
 		Parley:       version,
@@ -44,6 +47,8 @@ func Model(j *job.Job, hooks kind.Hooks, machine *coordinator.Machine, version s
 		ZeroBased:    train.ZeroBased,
 		TableColumns: train.TableColumns,
 		Metrics:      metricsOf(metrics),
+		// These are a classifier's decision threshold, the calibration of a regression's prediction intervals, the
+		// largest training label, and what was subtracted from the labels and is added to predictions.
 		Threshold:    machine.Threshold(),
 		Intervals:    machine.Intervals(),
 		LargestLabel: machine.LargestLabel(),
@@ -56,6 +61,7 @@ func Model(j *job.Job, hooks kind.Hooks, machine *coordinator.Machine, version s
 		m.LabelNames = train.LabelNames()
 	}
 	if !j.IsStream() {
+		// These fingerprints let a later comparison notice that it measures this model on its own training rows.
 		m.TrainedFiles = machine.Manifest().TrainedFiles()
 	}
 	// Training has standardized the columns, which saving folds into the parameters. Kept are the centers that are too
@@ -68,11 +74,13 @@ func Model(j *job.Job, hooks kind.Hooks, machine *coordinator.Machine, version s
 	}
 	// The model is the user's own program, whose tensors are read from the ranges one by one.
 	if p.Job.Model.About().RunsCode {
+		// CodeUpload identifies the code that the client has uploaded, if it has.
 		return artifact.ModelDescription{Model: m, Ranges: p.Ranges, CodeUpload: j.Uploads.Inputs[job.CodeKey]}
 	}
 	if linear {
 		return artifact.ModelDescription{Model: m, Scaling: p.Scaling, Linear: true}
 	}
+	// SparseSave is nil unless the model may be saved in the sparse format, which it then is if most of it is 0.
 	return artifact.ModelDescription{Model: m, Scaling: p.Scaling, Sparsely: p.SparseSave()}
 }
 
@@ -80,7 +88,9 @@ func Model(j *job.Job, hooks kind.Hooks, machine *coordinator.Machine, version s
 // vocabulary of sparse rows. artifact.Save derives the vocabulary of a table from the transform. The files are valid
 // while train is reachable.
 func ModelFiles(k *kind.Kind, train *plan.Manifest) map[string][]byte {
-	if !k.HasFeatures() { // ids get no vocabulary file, which would be slow to build
+	// A kind has no features if its rows have only ids, as with als, or if it is a user's own model. Ids get no
+	// vocabulary file, which would be slow to build.
+	if !k.HasFeatures() {
 		return map[string][]byte{artifact.TransformFile: train.WholeTransform()}
 	}
 	files := map[string][]byte{}

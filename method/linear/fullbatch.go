@@ -46,6 +46,8 @@ func (m *Model) accumulate(rows *batch.CSR, keep func(i int) bool, weights []flo
 		if !keep(i) {
 			continue
 		}
+		// unknown is the number of the row's nonzeros that are in unknown columns. The explicit float64 conversions
+		// below keep the compiler from fusing a product with a sum, which would change the bits on some processors.
 		margin, unknown := marginOf(rows, i, weights)
 		l, g, h := m.smooth.Derivatives(margin, label)
 		weight := 1.0
@@ -87,6 +89,7 @@ func (m *Model) Product(rows *batch.CSR, keep func(i int) bool, rowHessians []fl
 			continue
 		}
 		n++
+		// Known returns the row without its unknown columns.
 		index, values, _ := rows.Known(i, d)
 		c = float64(c * (linalg.GatherDot(index, values, direction) + float64(direction[d])))
 		linalg.ScatterAxpy(product, index, values, c)
@@ -102,6 +105,7 @@ func (m *Model) Product(rows *batch.CSR, keep func(i int) bool, rowHessians []fl
 // gradient nor the optimum.
 func (m *Model) DampedHessian(rows *batch.CSR, keep func(i int) bool, point []float32, damping float64,
 	gradient []float64, hessian *gram.Sum) (n int64, loss float64) {
+	// barrier.Barrier gives the further curvature for a row's margin and label.
 	barrier, damps := m.smooth.(objective.Barrier)
 	return m.accumulate(rows, keep, point, gradient, func(i int, columns []uint32, values []float32, margin, h float64) {
 		if damps && damping > 0 {

@@ -12,8 +12,7 @@ import (
 //
 // There are two families of rules. Under a local rule (sgd, cooledSGD, adagrad, dampedAdaGrad, normalizedAdaGrad),
 // workers take a step for each row, and the server then applies the penalty as an l2Step. Under a gradientRule (the
-// others), the server takes one step a round. serverMomentum and endless wrap another rule. RoundInfo.Number and Turn
-// both count the rounds from 0, and atRound and decay give a rule's decayed learning rate.
+// others), the server takes one step a round.
 
 // DeferredL2 makes a rule with an L2 penalty lazy. In a round that does not touch a key, the penalty only
 // multiplies its weight by about 1 - amount/√a, where a is the key's accumulator, or 1 if the rule has none. The
@@ -57,6 +56,7 @@ type idleStep struct {
 // DeferL2 returns a lazy rule in place of an optimizer with an L2 penalty, and any other rule as it is. It is for
 // synchronous rounds.
 func DeferL2(rule Rule) Rule {
+	// A rule that is lazy already has no effect on untouched keys, so there is nothing to defer.
 	if idle := idleStepOf(rule); !rule.Lazy() && idle.amount != nil {
 		return DeferredL2{rule, idle}
 	}
@@ -64,12 +64,14 @@ func DeferL2(rule Rule) Rule {
 }
 
 // idleStepOf returns the idleStep of a rule, or the zero value if its effect on untouched keys has no closed form, as
-// with the moving average of LDA.
+// with the moving average of LDA. In synchronous rounds, RoundInfo.Number and Turn both count the rounds from 0.
+// atRound and decay give a rule's decayed learning rate.
 func idleStepOf(rule Rule) idleStep {
 	switch r := rule.(type) {
 	case sgd: // it divides a weight by 1+x, which is to multiply it by exp(-log(1+x))
 		amount := func(n RoundInfo) float64 { return linalg.Log(1 + r.penalty.untouched(n)) }
 		return idleStep{amount: amount, weights: 1}
+	// This is sgd whose servers apply a falling share of the workers' changes in the last rounds.
 	case cooledSGD:
 		amount := func(n RoundInfo) float64 {
 			_, rule := r.atRound(n.Turn)
@@ -99,9 +101,12 @@ func idleStepOf(rule Rule) idleStep {
 			return r.untouched(n) * math.Sqrt(1-linalg.Exp(float64(float64(n.Number+1)*linalg.Log(max(r.beta2, 1e-30)))))
 		}
 		return idleStep{amount: amount, weights: 1, accumulator: 2, epsilon: r.epsilon}
+	// This wraps another rule, whose penalty applies.
 	case serverMomentum:
 		return idleStepOf(r.Rule)
-	case endless: // its average is a further leading slot, which shrinks like the distance from it
+	// This wraps the rule of a run without an end. Slot 0 is a moving average of the weight, and slot 1 the weight's
+	// distance from it. So both must shrink, and the wrapped rule's slots are one further on.
+	case endless:
 		s := idleStepOf(r.Rule)
 		s.weights++
 		if s.accumulator > 0 {
@@ -136,7 +141,9 @@ func (r DeferredL2) Tick(clock float64, round RoundInfo) float64 {
 }
 
 // Combine applies the wrapped rule to the keys that a round has touched, and sets the clocks of the first penalized of
-// them, which are the regularized ones. src must have been caught up, and round.Clock is the result of Tick.
+// them, which are the regularized ones. src must have been caught up, and round.Clock is the result of Tick. change has
+// the summed contributions, and touched the number of workers that have contributed to each key. The new state goes to
+// dst.
 func (r DeferredL2) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	own := len(touched) * r.Rule.Slots()
 	r.Rule.Combine(dst[:own], src[:own], change, touched, round, penalized)
@@ -159,6 +166,7 @@ func (r DeferredL2) CatchUp(state []float32, clock float64, factors PenaltyFacto
 		if then == 0 || then >= now {
 			continue
 		}
+		// z is the sum of the amounts that the key has missed, times the square of its penalty factor.
 		z := float32(factors.SquareTimes(i, float64(now-then)))
 		if r.idle.accumulator > 0 {
 			if !(squares[i] > 0) {

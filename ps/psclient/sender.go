@@ -70,6 +70,7 @@ func (o *frameSender) send(ctx context.Context, ids []uint64) error {
 			continue
 		}
 		o.skipSent(&r, p.request.Refs)
+		// Only pushes count against windowBytes. await fails only when ctx ends, which is no error of the stream.
 		if r.Push && !o.link.reserve(id, p, r.Bound()) {
 			// The window is full. Send the frame before waiting, since its pushes count too.
 			if err := o.flush(); err != nil {
@@ -103,8 +104,8 @@ func (o *frameSender) skipSent(r *wire.Request, push *exchange.Refs) {
 	}
 }
 
-// encode returns the wire form of a request. Values that must stay float32 are sent as wire.Masked, which is exact too,
-// but leaves out zeros.
+// encode returns the wire form of a request. Values that must stay float32, because the job says so or their range is
+// listed in Exact, are sent as wire.Masked. That is exact too, but leaves out zeros.
 func (o *frameSender) encode(id uint64, r *exchange.Request) wire.Request {
 	encoding := o.link.client.config.Encoding
 	if encoding == wire.F32 || slices.Contains(o.link.client.config.Exact, r.Range) {
@@ -114,6 +115,7 @@ func (o *frameSender) encode(id uint64, r *exchange.Request) wire.Request {
 	if !r.Push {
 		encoding = encoding.Pulled()
 	}
+	// Others is set in a push that sums several workers, and has the terms of those after the first.
 	return wire.Request{
 		ID:       id,
 		Job:      o.link.client.job,
@@ -177,6 +179,7 @@ func (l *serverLink) reserve(id uint64, p *pendingRequest, bytes int) bool {
 	case l.mu.unacknowledged > 0 && l.mu.unacknowledged+bytes > windowBytes:
 		return false
 	}
+	// p.bytes is what an earlier attempt of this push has reserved, or 0.
 	l.mu.unacknowledged += bytes - p.bytes
 	p.bytes = bytes
 	return true
@@ -186,6 +189,7 @@ func (l *serverLink) reserve(id uint64, p *pendingRequest, bytes int) bool {
 func (l *serverLink) await(ctx context.Context, id uint64, p *pendingRequest, bytes int) bool {
 	for !l.reserve(id, p, bytes) {
 		select {
+		// acknowledgeLocked signals room when it takes a push out of the unacknowledged bytes.
 		case <-l.room:
 		case <-ctx.Done():
 			return false

@@ -50,8 +50,9 @@ func (c *rpcReplicaClient) Send(p ps.Push, done func(error)) {
 	c.requests.Send(c.ctx, []*exchange.Request{update}, func(r exchange.Reply) { done(r.Err) })
 }
 
-// Digest implements ReplicaClient. The pull's round is the number of updates. The response has the two 16-bit halves of
-// the checksum, since a float32 represents these exactly.
+// Digest implements ReplicaClient. The pull's round carries applied, the number of updates after which the checksum is
+// wanted. tell gets the result. The response has the two 16-bit halves of the checksum, since a float32 represents
+// these exactly.
 func (c *rpcReplicaClient) Digest(offsets []uint32, applied int64, tell func(uint32, error)) {
 	pull := &exchange.Request{Range: c.id, Round: param.Round(applied), Offsets: offsets}
 	c.requests.Send(c.ctx, []*exchange.Request{pull}, func(r exchange.Reply) {
@@ -63,6 +64,7 @@ func (c *rpcReplicaClient) Digest(offsets []uint32, applied int64, tell func(uin
 			return
 		}
 		digest := uint32(r.Values[0])<<16 | uint32(r.Values[1])
+		// Done releases the memory of the response's values.
 		if r.Done != nil {
 			r.Done()
 		}

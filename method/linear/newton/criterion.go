@@ -20,8 +20,8 @@ import (
 //     trial point, which the last pass has evaluated. g.loss/g.weight is its mean loss, slotProduct has the gradient of
 //     that, and totals[termDistance] is its squared distance from the weights that the penalty pulls towards.
 //   - g.noise(loss) is the dispersion divided by g.Rows, the effective number of rows. It is one nat of log-likelihood
-//     in units of the mean loss, which is what AIC charges for a degree of freedom. Dispersion is 0 for the squared
-//     loss.
+//     in units of the mean loss, which is what AIC charges for a degree of freedom. The setting g.Dispersion is 0 for
+//     the squared loss, whose dispersion is instead the variance of the residuals, 2·loss.
 //   - Criterion says that the job chooses its penalty in this way. Barrier is above 0 if the Newton steps are damped,
 //     that is, shortened by adding curvature to each row.
 
@@ -48,6 +48,7 @@ const (
 
 // shouldSelectPenalty reports whether it is time to choose a penalty, given the decrease of the objective that is left.
 func (g *GLM) shouldSelectPenalty(decrease float64) bool {
+	// The gain counts as at least the noise, so that a fit that gains next to nothing still gets to choose.
 	gain := max(g.initial-g.objective, g.noise(g.objective))
 	small := nearlyQuadratic * gain
 	if g.Barrier > 0 {
@@ -100,6 +101,7 @@ type ridgePath struct {
 func (g *GLM) newRidgePath(loss float64) *ridgePath {
 	n := g.Keys
 	penalized := g.Penalized
+	// h is the n×n Hessian of the loss by rows, with its diagonal raised slightly against rounding errors.
 	h := g.hessian(hessianJitter)
 	gradient := linalg.Doubles(g.Slot(slotProduct))
 	for b := n - 1; b >= penalized; b-- { // Gaussian elimination of the biases
@@ -128,6 +130,8 @@ func (g *GLM) newRidgePath(loss float64) *ridgePath {
 	}
 	var vectors []float64
 	p.eigenvalues, vectors = linalg.NewSpectrum(h[:penalized*penalized], penalized).Eigen(penalized)
+	// fromPrior has each regularized weight minus the value that the penalty pulls it towards. Row i of vectors has
+	// element i of every eigenvector, so the loop projects the gradient and these distances on them.
 	for i, distance := range g.fromPrior() {
 		row := vectors[i*penalized:][:penalized]
 		linalg.AddScaled(p.gradient, row, gradient[i])

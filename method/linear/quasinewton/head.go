@@ -100,7 +100,8 @@ func (h *headSolver) solve(norm float64, entries []float64) {
 }
 
 // similarShares reports whether a factorization for the share a can be reused for b. It can while the penalty's part of
-// the diagonal element, 1 - share, has changed by at most a factor of 2.
+// the diagonal element, 1 - share, has changed by at most a factor of 2. Otherwise it cannot, nor if only one of them
+// is 0, or only one is negated, as that of a regular column is.
 func similarShares(a, b float64) bool {
 	if a < 0 && b < 0 {
 		a, b = -a, -b
@@ -156,7 +157,8 @@ func (h *headSolver) factorize() {
 		h.factor[i] = row
 	}
 	// Linearly dependent columns would get no step, and their weights would never move. Fall back to the diagonal
-	// preconditioner.
+	// preconditioner. Factor computes the Cholesky factor in place, and returns the columns that depend on earlier
+	// ones.
 	if dependent := h.factor.Factor(0); dependent != nil {
 		for i, row := range h.factor {
 			clear(row)

@@ -60,14 +60,19 @@ func (p *path) search(pass *passSums) action {
 	if p.level > 0 && !p.stuck() && !p.underfits(pass) && !p.settled(pass, p.validation-before) {
 		return takeStep
 	}
+	// The level is finished. levelLosses has the mean validation loss of each level in this fold. lossBefore and
+	// validationBefore are the training and validation losses from which the next level's progress is measured.
 	p.levelLosses[p.level] = p.validation
 	p.lossBefore = loss
 	p.validationBefore = p.validation
 	late := 3*p.passes > 2*p.maxPasses // the last third of the passes is reserved for the final fit
 	if !late && p.triesWeaker() {
+		// enter moves to a level and resets its count of steps. The weights stay, so it starts from this level's fit.
 		p.enter(p.level + 1)
 		return takeStep
 	}
+	// The fold is finished. totalLosses sums each level's loss over the folds, weighted by their validation rows. Folds
+	// count from 1, and fold 0 is the final fit, which holds no rows out.
 	for level := range p.totalLosses { // levels that this fold did not reach get the loss of its last level
 		p.totalLosses[level] += float64(pass.validationWeight * p.levelLosses[min(level, p.level)])
 	}
@@ -162,9 +167,11 @@ func (p *path) endSearch(pass *passSums) action {
 	// start for fitting additional rows.
 	interpolates := p.Deviance == 0 && p.validation > 3*p.objective
 	if interpolates || !(p.validation+pass.clipped/pass.validationWeight <= p.levelLosses[0]) {
+		// The final fit then descends through the levels again, until it reaches the chosen strength.
 		p.enter(1)
 		return startOver
 	}
+	// At a level past the last one, the strength is p.chosen.
 	p.enter(len(p.Strengths))
 	return reevaluate
 }

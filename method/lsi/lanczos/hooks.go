@@ -50,6 +50,7 @@ func (h Hooks) Report(r *artifact.Report, measured []float64, terms []byte) {
 }
 
 // Warnings returns the warning not_converged if the last passes have found that (see rangeState.Outcome).
+// r.NotConverged is the explanation that the method has given at its end, or is empty.
 func (Hooks) Warnings(r *selfcheck.Result) []param.Warning {
 	if r.NotConverged == "" {
 		return nil
@@ -71,6 +72,7 @@ func (Hooks) EpochCost(p *plan.Plan, _ int64) choice.EpochCost {
 	panel := float64(m.Panel())
 	basis := terms * float64(2*m.Topics+3*m.Panel())
 	return choice.EpochCost{
+		// choice.Values estimates the nonzeros of the training rows, plus a fixed cost for each row in the same unit.
 		Nanos: panel * (float64(choice.Values(p)*valueNanos) + float64(basis*basisNanos)),
 		Bytes: 2 * 4 * panel * terms,
 	}

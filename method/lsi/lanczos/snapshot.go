@@ -18,8 +18,8 @@ import (
 // the stage of the method:
 //
 //   - In stageMean and stageIterate it has the Lanczos basis V (basis), and the product W (work) of Block columns. V
-//     has room for Basis columns, and for extra more if convergence is slow. m of them are in use, and near and locked
-//     count some of those.
+//     has room for Basis columns, and for extra more if convergence is slow. m of them are in use. The first locked
+//     of those are converged vectors, and the last near are those against which W is orthogonalized first.
 //   - In stageMeasure it has the resulting vectors X (vectors) and their product W, with Topics columns each. near then
 //     counts the finished columns of W. In stageDone only X is left.
 //   - In all stages it has the data's mean with model.center, and the earlier model with model.init.
@@ -36,6 +36,9 @@ func (t *rangeState) memory() record.Fields {
 	if t.basis != nil {
 		extraBasis = t.basis[t.rows*t.method.Basis:]
 	}
+	// precise says that workers push float64, and illConditioned that the next orthogonalization must compute in it.
+	// empty marks the columns of the current block of V that hold no vector. smallness is large if the data has tiny
+	// entries, and helps to tell singular values of 0 from small ones.
 	return record.Fields{t.shortMemory(), &t.locked, &t.precise, &t.illConditioned, s.empty, &s.smallness, s.fields(),
 		t.mean, extraBasis, &t.extra}
 }
@@ -43,9 +46,12 @@ func (t *rangeState) memory() record.Fields {
 // shortMemory is the start of memory, and all that the checkpoints of releases up to 0.5.0 have.
 func (t *rangeState) shortMemory() record.Fields {
 	fields := record.Fields{&t.stage, &t.m, &t.near}
+	// measured has each topic's singular value and residual, as last measured.
 	for i := range t.measured {
 		fields = append(fields, &t.measured[i].Value, &t.measured[i].Residual)
 	}
+	// h, r and t are worker 0's small matrices. Of these, t is the data's AᵀA projected on V, whose eigenvectors give
+	// X.
 	if s := &t.solverState; t.isFirst {
 		fields = append(fields, s.h, s.r, s.t, s.progress.fields())
 	}
@@ -84,6 +90,7 @@ var errPosition = errors.New("its stage or the size of its basis is invalid")
 // loadMemory decodes a memory or a shortMemory, which it tells apart by their length. Of a memory it first reads the
 // last field, extra, and enlarges the basis to match.
 func (t *rangeState) loadMemory(words []float32) error {
+	// Each number of a record takes two float32 words.
 	if short := t.shortMemory(); len(words) <= 2*short.Len() {
 		return short.Decode(words)
 	}
@@ -105,6 +112,8 @@ func (t *rangeState) Load(s *ps.Snapshot) error {
 	if err := t.loadMemory(s.Memory); err != nil {
 		return err
 	}
+	// The counts come from a file, so they are checked before they serve as indices. capacity is Basis plus extra.
+	// Among the stages, stageIterate has the lowest number and stageMean the highest, although that one runs first.
 	nearFits := t.near <= t.m || t.stage != stageIterate && t.near <= l.Topics
 	sizesFit := min(t.m, t.near, t.locked) >= 0 && t.m <= t.capacity() && t.locked <= l.Topics
 	if t.stage < stageIterate || t.stage > stageMean || !sizesFit || !nearFits {
@@ -121,13 +130,16 @@ func (t *rangeState) Load(s *ps.Snapshot) error {
 		t.work = slices.Clone(state[len(t.vectors):][:len(t.vectors)])
 	}
 	t.version = s.Version
+	// Element 0 is the attachment of the current version, which follows from the state. Element 1 is that of the
+	// previous one.
 	t.attachments[0] = t.attachment(nil)
 	return nil
 }
 
-// Undo returns what another server needs to respond to pulls of the previous version, and changes nothing. That is this
-// version's attachment, preceded by the length of its head and panel, which all workers get. The rest of the attachment
-// is for worker 0 only.
+// Undo returns what another server needs to respond to pulls of the previous version, and changes nothing. That is the
+// previous version's attachment, preceded by the length of its head and panel, which all workers get. The head has the
+// method's position, such as its stage, and the panel the range's rows of the vectors that workers multiply. The rest,
+// the range's partial sums, is for worker 0 only.
 func (t *rangeState) Undo() []float32 {
 	a := t.attachments[1]
 	common := len(a.head) + len(a.panel)
@@ -142,6 +154,7 @@ func (t *rangeState) LoadUndo(undo []float32) bool {
 	if err != nil || common < 0 || common > len(values) {
 		return false
 	}
+	// The head and the panel are sent one after the other, so they need not be told apart again.
 	t.attachments[1] = panelAttachment{head: values[:common], sums: values[common:]}
 	return true
 }
