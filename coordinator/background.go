@@ -29,6 +29,7 @@ func (c BackgroundTask) Then(now time.Time, err error) {
 	default:
 		c.then()
 	}
+	// Like every input, this one ends by running the steps of the job's phase, which the result may have unblocked.
 	m.advance()
 }
 

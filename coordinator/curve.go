@@ -7,13 +7,7 @@ package coordinator
 //
 // The trainingWorkflow calls schedulePause with each Tick, checkPause as one of its steps, and reportPause with the
 // metrics. The validation rows are the test data, or else the holdout. A fit is one training of the model, of which
-// data.refit makes two. The pauses depend on these parts of the job:
-//   - stopping.target is the round at which training ends. stopping.timeCut and convergedAt are 0 until the time limit
-//     or convergence has fixed an earlier end.
-//   - budget.rounds.secondsEach is the measured time of a round, or 0 while that is unknown. budget.reachableRound is
-//     the first round at which an order that is sent now can still end the workers.
-//   - workers.releaseAt orders the workers to end before a round. A worker is in the state assigned while it runs, and
-//     finished when it has ended there. One that is unassigned is restarted by the next placement.
+// data.refit makes two.
 
 import (
 	"cmp"
@@ -71,6 +65,7 @@ func (d *jobData) validationRows() int64 {
 // holds for supervised models that can be evaluated between epochs, unless run.stop or the method validates them
 // anyway. The trials of a hyperparameter search have no curve, nor has a job that was asked to stop.
 func (v *validationCurve) mayPause() bool {
+	// timeCut and convergedAt are 0 until the time limit or convergence has fixed an earlier end of training.
 	return v.job.PausesForCurve() && v.job.Run.Curve != job.CurveOff && !v.inTrial() && v.data.validationRows() > 0 &&
 		v.stopping.timeCut == 0 && v.stopping.convergedAt == 0 && v.checkpoints.stopReason == "" &&
 		v.ranges.moving == nil
@@ -80,12 +75,16 @@ func (v *validationCurve) mayPause() bool {
 func (v *validationCurve) schedulePause() {
 	c := &v.pause
 	p := v.data.plan
+	// perRound is the measured time of a round in seconds, or 0 while that is unknown.
 	perRound := v.budget.rounds.secondsEach()
+	// A worker is in the state assigned while it runs. No pause is ordered while one does not, or while a checkpoint is
+	// being written.
 	isUnsettled := func(w *worker) bool { return w.state != assigned }
 	if c.round > 0 || perRound == 0 || !v.mayPause() || v.checkpoints.running != nil ||
 		slices.ContainsFunc(v.workers.all, isUnsettled) {
 		return
 	}
+	// enteredAt is when the current phase, Training, was entered.
 	since := cmp.Or(c.since, v.enteredAt)
 	cost := c.cost
 	// The cost of the first pause is estimated for all training rows, and scaled to the validation rows. They may have
@@ -94,12 +93,14 @@ func (v *validationCurve) schedulePause() {
 		ofAllRows := v.secondsIn(Fitting) + perRound*float64(p.PerEpoch)/2
 		cost = ofAllRows * float64(v.data.validationRows()) / float64(p.TrainRows)
 	}
+	// This is the first round at which an order that is sent now can still end the workers.
 	round := v.budget.reachableRound()
 	round += (p.PerEpoch - round%p.PerEpoch) % p.PerEpoch // up to the end of an epoch
 	// These are the seconds of training between the last pause and this one.
 	trained := v.now.Sub(since).Seconds() + float64(perRound*float64(round-v.workers.furthestRound()))
-	// The first point of the curve matters most, so its cost is set against the time of the whole fit. That time is
-	// known only for a job that cannot end before its last epoch.
+	// The first point of the curve matters most, so its cost is set against the time of the whole fit, which ends at
+	// the round stopping.target. That time is unknown if the job converges, which means that it may end before its last
+	// epoch.
 	if c.since.IsZero() && !v.converges() {
 		trained = perRound * float64(v.stopping.target())
 	}
@@ -107,6 +108,7 @@ func (v *validationCurve) schedulePause() {
 	if due && round < v.stopping.target() {
 		c.round = round
 		c.terms = buffer.Map(v.workers.all, func(w *worker) param.Term { return w.term })
+		// The workers keep running, and end before that round.
 		v.workers.releaseAt(round)
 	}
 }
@@ -117,6 +119,7 @@ func (v *validationCurve) checkPause() {
 	if c.round == 0 || v.phase != Training {
 		return
 	}
+	// A worker that has the order either still runs (assigned), or has ended at the pause (finished).
 	hasOrder := func(w *worker, term param.Term) bool {
 		return w.term == term && (w.state == assigned || w.state == finished)
 	}
@@ -130,6 +133,7 @@ func (v *validationCurve) checkPause() {
 func (v *validationCurve) endPause(cost float64) {
 	for _, w := range v.workers.all {
 		if w.state == finished && w.status.Round == v.pause.round {
+			// The next placement restarts a worker that is unassigned.
 			w.unassign()
 		}
 	}
@@ -143,6 +147,8 @@ func (v *validationCurve) reportPause(sums map[plan.Set]*metric.Summary) {
 		choice.ApplyThreshold(v.job, sums)
 		v.ranges.emitValidation(int(v.pause.round/v.data.plan.PerEpoch), set, sums[set].Metrics())
 	}
+	// The phase is Evaluating here, so the time since enteredAt is the length of the pause. The units are the pieces of
+	// work of that evaluation.
 	v.endPause(v.now.Sub(v.enteredAt).Seconds())
 	v.units.reset()
 	v.enter(Training)

@@ -36,6 +36,8 @@ func (p *Placement) gather() {
 		nodes.BestMemory = best.MemoryLimit
 	}
 	p.bounds = NodeLimits{}
+	// PrefersOneNode estimates from the plan, and the hooks of the model's kind, whether the best host alone is faster
+	// than all trainers together.
 	if best != nil && nodes.Trainers > 1 && choice.PrefersOneNode(p.hooks, p.data.plan, nodes) {
 		p.bounds = NodeLimits{Servers: 1, Trainers: 1, Gathered: true}
 	}

@@ -26,7 +26,7 @@ type member struct {
 	// outdated says that it has opened the job with the settings of an earlier trial of a hyperparameter search, and
 	// must be prepared again.
 	outdated bool
-	// step is the serial number (ticket) of the last step of a stream job that it was told of.
+	// step is the serial number of the last step of a stream job that it was told of. A step learns some new rows.
 	step uint64
 	// hadState says that it still had state of the job when a new coordinator took the job over.
 	hadState bool

@@ -111,6 +111,7 @@ func (x *planner) complete(p *plan.Plan) *plan.Plan {
 		x.job = j
 		p = p.For(j)
 	}
+	// This decision only says what the job takes from the earlier model of model.start_from, if it has one.
 	x.chosen = append(x.chosen, choice.StartFrom(p)...)
 	return p
 }
@@ -124,6 +125,7 @@ func (x *planner) planFor(train, test *plan.Manifest, like *plan.Plan, profile E
 		return false
 	}
 	x.data = jobData{train: train, test: test, plan: x.complete(made)}
+	// The driver's checkSaver refuses a model that the coordinator's node could never save, before it is trained.
 	if x.checkSaver != nil {
 		if err := x.checkSaver(x.data.plan); err != nil {
 			x.fail(err)
@@ -191,7 +193,9 @@ func (x *planner) partition(minTerm param.Term) {
 	// coordinator of the job (incarnation) has a block of numbers of its own.
 	x.ranges.view = max(before.view, param.ReplicaView(x.incarnation*viewsPerIncarnation))
 	*x.workers = *newWorkerSet(x.jobContext, x.ranges, x.job.Run.Workers, minTerm)
-	// Placement weighs this cost of a push against an even division of the workers.
+	// In a full-batch method, a trainer pushes one sum for each team of consecutive workers. teamCost is how many
+	// workers a core computes in the time of one such push. Placement weighs it against an even division of the
+	// workers.
 	x.workers.teamCost = choice.TeamCost(x.data.plan)
 }
 

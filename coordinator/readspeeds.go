@@ -57,6 +57,8 @@ func newReadMeter(c *jobContext, units []*workUnit) *readMeter {
 	total := map[param.NodeID]float64{}
 	largest := map[param.NodeID]float64{}
 	for _, u := range units {
+		// Only the units of the scan (IsScan), and those that fit the features to the training or test rows, are
+		// measured.
 		fitted := c.phase == Fitting && (u.Set == plan.SetTrain || u.Set == plan.SetTest)
 		if u.size == 0 || !fitted && !u.Set.IsScan() {
 			return nil
@@ -94,6 +96,8 @@ func (m *readMeter) updateSpeeds() {
 		if s == nil || s.seconds == 0 {
 			continue
 		}
+		// before is the speed that was assumed, due the time that the share should have taken at that speed, and speed
+		// the one that its actual time implies.
 		before := m.members.capacityOf(x.Node).speed
 		due := float64(s.expected * unit)
 		speed := max(minReadSpeed, before*due/s.seconds)
@@ -107,6 +111,7 @@ func (m *readMeter) updateSpeeds() {
 			x.speed = speed
 			m.logf("balance", x.Node, "node %s took %.1f s to read its rows, where %.1f s were expected: "+
 				"it gets a smaller share", x.Node, s.seconds, due)
+		// It is still slow, but less so than was assumed.
 		case speed > before:
 			x.speed = speed
 		}

@@ -63,6 +63,7 @@ func (o *modelSaver) record(sums map[plan.Set]*metric.Summary) {
 		sums[plan.SetHoldout] = decodeSummary(o.firstFit.Holdout)
 		o.intervals = o.firstFit.Intervals
 	} else if held := cmp.Or(sums[plan.SetTest], sums[plan.SetHoldout]); held != nil && held.Residuals != nil {
+		// Only a regression has Residuals, which are a sample of its errors on the held-out rows.
 		// If the smallest label, Least, is not negative, no interval should reach below 0. Labels that are too far from
 		// 0 for float32 have LabelOffset subtracted, in Least and in the model.
 		var floor *float64
@@ -173,6 +174,7 @@ func (s SaveModelResponse) apply(m *Machine, from *member) {
 	switch {
 	case m.phase != Saving || from.Node != m.model.saver.Node:
 	case s.Err == nil && m.model.comparing != (s.Comparison != nil): // it answers an order that has been repeated
+	// An error is transient unless it lies in the data, the model or a server's memory. Tries bounds the retries.
 	case m.model.comparing && s.Err != nil && isTransient(s.Err) && m.model.lostParts < m.limits.Tries:
 		m.model.lostParts++
 		m.logf("failure", from.Node, "measure the model for run.publish: %v; the model is evaluated again", s.Err)

@@ -117,6 +117,8 @@ func (c *StreamCheckpoint) Position() (end segment.Position, pending int64) {
 func (c *StreamCheckpoint) SkipTo(position segment.Position) {
 	p := &c.mark.Progress
 	if p.Entry != nil {
+		// The cursor, which has the segment's number, position and hash, moves on as if all of that segment were
+		// learned.
 		p.streamCursor = p.after(*p.Entry)
 		p.Entry = nil
 		p.Shards, p.Begun = 0, 0

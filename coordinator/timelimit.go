@@ -16,12 +16,6 @@ package coordinator
 //   - With data.refit, a second fit. A fit is here a whole run from scanning to evaluating. The first holds rows out to
 //     measure the model, and the second, in which firstFit is not nil, trains on all rows.
 //
-// Most training methods can be cut at any boundary. Two kinds cannot (kind.Method). One with ModelAtEnd (irls, for
-// model.inference) has no model before it has converged. One with FinishesOnRequest (lanczos, for lsi) needs some more
-// passes to turn its state into a model, so it is asked to finish in time. Apart from that, Optimizer marks the
-// full-batch methods that run until they converge, and VariableSize marks boosted trees, whose model grows with each
-// epoch.
-//
 // None of these decisions is stored while it is pending. A coordinator that takes the job over has the same deadline,
 // and decides again.
 
@@ -78,9 +72,11 @@ func (t *trainingWorkflow) watchTimeLimit() {
 			// This score abandons the trial, and ends the search with the best of the earlier ones.
 			t.nextTrial(skippedTrial)
 		}
+	// Such a method (lanczos, for lsi) cannot be cut, since it needs some more passes to turn its state into a model.
 	case t.job.Method().FinishesOnRequest:
 		t.budget.askToFinish()
-	// The job is working while it trains, or validates between two epochs.
+	// The job is working while it trains, or validates between two epochs. A method with ModelAtEnd (irls, for
+	// model.inference) cannot be cut either, since it has no model before it has converged.
 	case !t.inTrial() && t.working() && !t.job.Method().ModelAtEnd:
 		t.budget.limitRounds()
 	}
@@ -152,9 +148,8 @@ func (b *timeBudget) limitRounds() {
 	at := b.ranges.version()
 	next := b.reachableRound()
 	perRound := b.rounds.secondsEach()
-	// The holdout metrics of the first fit must hold for the second. That is so only if it is complete, or lacks at
-	// most the last quarter of its trees.
-	// So a second fit is cut only if it is of trees, and at least three quarters done.
+	// The holdout metrics of the first fit must hold for the second. So a second fit is cut only if it is of boosted
+	// trees, which VariableSize marks, and lacks at most the last quarter of them.
 	if b.firstFit != nil && (!b.job.Model.About().VariableSize || 4*next < 3*b.stopping.lastRound()) {
 		return
 	}
@@ -215,10 +210,12 @@ func (b *timeBudget) secondsToFinish() float64 {
 	}
 	// rounds is the cost of evaluating as many rows as an epoch has, in rounds of training.
 	rounds := ofEpoch * float64(p.PerEpoch)
+	// VariableSize marks boosted trees, whose model grows with each epoch.
 	if k.VariableSize {
 		rounds += float64(ofAllTrees * float64(b.ranges.version()))
 	}
-	// An evaluation does not wait for servers. Only half of that time is left out, since they may share the cores.
+	// spent divides the time of worker 0, which stands for all, into reading, computing and waiting for servers. An
+	// evaluation does not wait for servers. Only half of that time is left out, since they may share the cores.
 	if spent := b.workers.all[0].total(); spent.Total() > 0 {
 		rounds *= (1 + float64(spent.Read+spent.Compute)/float64(spent.Total())) / 2
 	}
@@ -251,6 +248,8 @@ func (b *timeBudget) limitStopping(wanted bool) (returns bool) {
 	training := b.secondsIn(Training)
 	perRound := b.rounds.secondsEach()
 	wayBack := float64(repeated) * perRound * training / max(training+b.secondsIn(Evaluating), 1e-3)
+	// spare is the time that would be left after returning and finishing. If the limit overrules wanted, timeCut is set
+	// to the round whose model is saved.
 	spare := b.secondsLeft() - b.secondsToFinish() - wayBack
 	// After another epoch there would be no time for the way back.
 	lastChance := spare <= float64(float64(perEpoch)*perRound)+orderDelay
@@ -289,6 +288,7 @@ func (b *timeBudget) secondsOfRefit(more float64) float64 {
 // better than a part of a fit of all rows, and the holdout metrics are true of it.
 func (b *timeBudget) skipsRefit(more float64) bool {
 	needed := b.secondsOfRefit(more)
+	// Optimizer marks the full-batch methods that run until they converge.
 	if b.job.Method().Optimizer { // it may take more passes than the first fit, and cannot be cut
 		const margin = 1.3 // trades skipping a fit that would end in time against overrunning the limit
 		needed = float64(margin * needed)

@@ -162,6 +162,8 @@ func (p *processUse) rateUntil(c Counters) usage {
 		rate.contended = max(0, p.Cores-max(available, p.recentCores))
 	}
 	idle := max(0, 1-rate.busy/p.Cores)
+	// moved has the bytes sent and received. link.speed is the most bytes per second that the link has been seen to
+	// carry, which notePeak tracks.
 	bytes := float64(max(moved[0], moved[1])) / seconds
 	// Only the bytes count that the link could have carried while the cores were idle.
 	rate.bytes = min(bytes, idle*max(bytes, p.link.speed()))
@@ -174,6 +176,7 @@ func (m *usageMeter) advanceUse(p *processUse, now time.Time) {
 	for i := range clock {
 		p.phases[i].add(p.rate, max(0, clock[i]-p.clock[i]))
 	}
+	// The series counts time from the start of the job, which begun returns.
 	if m.phase != Queued {
 		p.series.add(p.rate, elapsed(m.begun(), p.read), elapsed(m.begun(), now))
 	}
@@ -191,6 +194,7 @@ func (m *usageMeter) measuredProcesses() (all []processUse, now time.Time) {
 		}
 	}
 	if m.over() {
+		// The job's last phase began when it ended.
 		now = m.times[m.phase]
 	}
 	live := map[uint64]bool{}
@@ -321,6 +325,7 @@ func (m *usageMeter) utilization(workers []WorkerTiming) *artifact.Utilization {
 		})
 	}
 	u.BusiestLink = d.link
+	// bottleneck names what has limited the job, and explains that for the user.
 	u.LimitedBy, u.Summary = d.bottleneck()
 	return u
 }

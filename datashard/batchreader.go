@@ -130,6 +130,7 @@ func (r *BatchReader) Read(ctx context.Context, first, rows int64) (*Batch, erro
 				run.file.Path, run.line, rows)
 		}
 		before := b.Features.Rows()
+		// appendRun leaves the run's cells, offsets and bad rows in p, where the following calls read them.
 		if b.Bad, err = p.appendRun(&b.Features, b.Bad, run, nil); err != nil {
 			return err
 		}
@@ -260,7 +261,8 @@ func appendFlags(dst []bool, before int, src []bool, rows int) []bool {
 	return dst
 }
 
-// observeInputs makes the reader fill Batch.Inputs. A model that is evaluated reads its labels as it did in training.
+// observeInputs makes the reader fill Batch.Inputs. A model that is evaluated reads its labels as it did in training,
+// and rows of weight 0 keep their features, since some metrics count rows.
 func (r *BatchReader) observeInputs() {
 	a := r.featureParser.applier
 	if a == nil {

@@ -70,7 +70,8 @@ func (st *SplitStore) Extent(r ExtentRequest, buffer *[]byte) (*Extent, error) {
 		return nil, param.Errorf(param.NotOwner, "%s: the split is not decoded on this node", st.listing.source.Path)
 	}
 	e, err := st.readExtent(s, r, buffer)
-	// Typed blocks are sent whole, unless the request is for a small part of them.
+	// Text is trimmed already. Typed blocks are sent whole if the requested rows would fill a block, and are at least
+	// half of the rows in them. Otherwise trimBlocks decodes and cuts them.
 	if err != nil || s.Table == nil || e.Rows >= max(format.BlockRows, e.heldRows()/2) {
 		return e, err
 	}
@@ -83,6 +84,7 @@ func (st *SplitStore) Extent(r ExtentRequest, buffer *[]byte) (*Extent, error) {
 func (st *SplitStore) extent(ctx context.Context, split plan.Split, from, to int64,
 	buffer *[]byte) (e *Extent, err error) {
 	r := ExtentRequest{Split: split.SplitID, From: from, To: to, Line: split.Line}
+	// A split without a Holder is decoded by each trainer that needs it.
 	if split.Holder != "" && st.listing.options.Peers != nil && !st.Decoded(split.SplitID) {
 		if e, err = st.listing.options.Peers(ctx, split.Holder, r, buffer); err != nil {
 			return nil, err

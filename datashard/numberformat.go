@@ -50,6 +50,7 @@ func (s *ScanResult) DetectLocale(ctx context.Context) error {
 	want := table.FirstColumns(len(s.schema.names))
 	r := s.schema.newRowParser(m)
 	profiles := make([]coltype.Profile, len(want))
+	// A profile counts the notations in a column's cells. LocaleRows is how many rows are examined for so many columns.
 	rows := min(m.Rows, int64(fileheader.LocaleRows(len(want))))
 	err := s.locator.eachParsedRun(ctx, r, []plan.Shard{{Rows: rows}}, want, func(r *rowParser, _ rowRun) error {
 		r.table.Expand()
@@ -105,7 +106,8 @@ func (s *ScanResult) detectNumberFormat(ctx context.Context) error {
 		}
 		err := r.parseCells(run, want)
 		r.table.Expand()
-		// Restyled returns the adapted transform, and a note for each column whose notation has changed.
+		// Restyled returns the adapted transform, and a note for each column whose notation has changed. Commas says
+		// that commas separate the cells of the file.
 		t, notes = t.Restyled(&r.table, names, s.schema.Commas())
 		return err
 	})

@@ -59,11 +59,14 @@ type rowParser struct {
 // newRowParser returns a parser of raw cells. To produce features it also needs bind.
 func (s *Schema) newRowParser(m *plan.Manifest) *rowParser {
 	r := &rowParser{schema: s, manifest: m, names: s.names}
+	// Queries accepts the token qid:N, a row's query, before its features. That is allowed if the job groups its rows,
+	// if a trained model reads them, or if the caller asks to skip it.
 	r.libsvm = libsvm.Parser{Unlabeled: s.source.Unlabeled, Weighted: s.unpacked.Weighted,
 		Queries: s.source.Spec.Group != "" || s.source.Fitted != nil || s.source.SkipsQueries}
 	if s.format.Name == "libsvm" && s.source.Spec.Hash != nil {
 		r.libsvm.HashBits = s.source.Spec.Hash.Bits
 	}
+	// The policy says how the job reads the columns of this source.
 	r.vw = s.policy.NewVWParser()
 	r.csv = s.policy.NewCSVParser()
 	// These tell the jsonl parser how to read each field that it meets: whether the elements of arrays are columns,
@@ -168,6 +171,7 @@ func (r *rowParser) parseColumns(run rowRun, want []int) error {
 		}
 	}
 	if !run.typed() {
+		// By Pattern the parser recognizes a header that is repeated among the rows.
 		r.csv.Dialect = run.layout.Dialect
 		r.csv.Columns = run.layout.Cells
 		r.csv.Header = run.layout.Pattern
@@ -177,6 +181,7 @@ func (r *rowParser) parseColumns(run rowRun, want []int) error {
 		return err
 	}
 	r.insertOtherColumns(run, want, hasOthers)
+	// A typed file may give a column a time zone, and a declared type, which only a user's own model uses.
 	for i, column := range want {
 		r.table.Columns[i].Zone = run.layout.Unpacked.Zones[r.names[column]]
 		r.table.Columns[i].Declared = run.layout.Unpacked.Declared[r.names[column]]
@@ -187,6 +192,7 @@ func (r *rowParser) parseColumns(run rowRun, want []int) error {
 		// user's own model (Module) also a declared type.
 		vectorcell.Split(&r.table, name, run.layout.Unpacked.Vectors, r.schema.source.Spec.Module != nil)
 	}
+	// A row is bad if one of its vectors is malformed, or has another length than the dataset's.
 	vectorcell.MarkBad(&r.table, name, r.schema.VectorLength)
 	return nil
 }

@@ -53,7 +53,8 @@ func (l *fileLayout) cell(column int) int {
 	return column
 }
 
-// newSchema merges the headers of all files. Scanner.readSchema completes the result. spellings are as in Source.
+// newSchema merges the headers of all files. Scanner.readSchema completes the result. spellings are the names of
+// columns in related data, such as the training data, which replace names that differ only in case.
 func newSchema(listing *Listing, headers []*fileheader.Header, spellings []string) (*Schema, error) {
 	s := &Schema{source: listing.source, listing: listing, policy: listing.policy, vectors: map[string]int{},
 		speller: listing.policy.Speller()}
@@ -74,6 +75,8 @@ func newSchema(listing *Listing, headers []*fileheader.Header, spellings []strin
 	if !s.source.Spec.Stream || s.source.Like == nil { // later segments of a stream are spelled like its head
 		unifyCase(s.distinct)
 	}
+	// WithElements replaces each vector column by its elements, whose number the measured headers give. Positions has
+	// the cell of each of a header's own names, and uniteColumns turns that into the order for the dataset's columns.
 	measured := s.headersWithVectors()
 	for _, l := range s.distinct {
 		l.Header = listing.headerReader().WithElements(l.Header, measured)
@@ -222,6 +225,8 @@ func (s *Schema) mergeUnpacked() error {
 	s.unpacked.Types = maps.Clone(s.unpacked.Types)
 	for _, l := range s.distinct {
 		u := l.Unpacked
+		// ZeroBased and Weighted say that sparse rows count their ids from 0, and have a weight after the label. Pixels
+		// is the size of an image.
 		if u.Format != s.unpacked.Format || u.ZeroBased != s.unpacked.ZeroBased || u.Weighted != s.unpacked.Weighted ||
 			u.Pixels != s.unpacked.Pixels {
 			return param.Errorf(param.Invalid, "%s: has a different kind of rows than %s: all files must have the "+
@@ -232,12 +237,15 @@ func (s *Schema) mergeUnpacked() error {
 				"the same columns in all files", l.path, u.Wide.Vector, u.Wide.Label, s.distinct[0].path, w.Vector,
 				w.Label)
 		}
+		// Periods are the columns with pandas' period type, and Tags those with lists of strings. Columns is the
+		// declared width of sparse rows, and FFM marks the libffm format.
 		s.unpacked.Periods = append(columnuse.Without(s.unpacked.Periods, u.Periods), u.Periods...)
 		s.unpacked.Columns = max(s.unpacked.Columns, u.Columns)
 		s.unpacked.Tags = append(slices.Clip(u.Tags), s.unpacked.Tags...)
 		maps.Copy(s.vectors, u.Vectors)
 		s.ffm = s.ffm || l.FFM
 		s.addKinds(u.Kinds)
+		// Types has each column's type as the file format names it. It is kept only where all files agree.
 		for name, t := range s.unpacked.Types {
 			if u.Types[name] != t {
 				s.unpacked.Types[name] = ""

@@ -56,7 +56,8 @@ func newAdmissionTracker(spec Spec) *admissionTracker {
 		AdmissionPolicy: spec.Admission,
 		width:           spec.Width,
 		initialize:      spec.draw,
-		seen:            newKeyStore(spec, 2, nil),
+		// seen is a sparse store with two slots, which read as 0 for a column that was never touched.
+		seen: newKeyStore(spec, 2, nil),
 	}
 }
 
@@ -73,7 +74,8 @@ func (l *admissionTracker) lookup(offsets []uint32) (counts, last []float32) {
 	return l.state[:len(offsets)], l.state[len(offsets):]
 }
 
-// resetExpired replaces the values of columns that have expired at a version by their initial values.
+// resetExpired replaces the values of columns that have expired at a version by their initial values. dst has the
+// values of the columns at offsets, slot-major, and its accumulators become 0.
 func (l *admissionTracker) resetExpired(dst []float32, offsets []uint32, at param.Version) {
 	if l.TTL == 0 {
 		return

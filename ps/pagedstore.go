@@ -201,6 +201,7 @@ func (t *pagedStore) weights(dst []float32) []float32 {
 	return dst
 }
 
+// setWeights loads w as a snapshot that has all keys, but only their first slot.
 func (t *pagedStore) setWeights(w []float32) { t.load(&Snapshot{State: w}) }
 
 // freeze returns a copy-on-write view.
@@ -228,6 +229,7 @@ func (t *pagedStore) freezeBytes() int64 {
 }
 
 func (t *pagedStore) save(s *Snapshot) {
+	// Nil offsets would mean that the snapshot has all keys of the span.
 	if s.Offsets == nil {
 		s.Offsets = []uint32{}
 	}
@@ -244,4 +246,5 @@ func (t *pagedStore) save(s *Snapshot) {
 	})
 }
 
+// load restores a snapshot. If that has all keys, those that still have their initial values get no row.
 func (t *pagedStore) load(s *Snapshot) { loadSparse(t, s, columnLayout{t.n, 1}, t.slots, t.draw) }

@@ -49,6 +49,7 @@ func newRoundCollector(spec Spec) *roundCollector {
 		g.teams = param.NewTreeSum[*Push](spec.Workers)
 		g.unions = map[param.WorkerTeam]*keyUnion{}
 	}
+	// Only an ExactMethod, a full-batch method whose sums do not depend on their order, has this marker.
 	if _, ok := spec.Method.(interface{ exact() }); ok { // its sums are exact, so any neighbouring teams may join
 		g.teams = param.NewExactSum[*Push](spec.Workers)
 	}
@@ -75,6 +76,8 @@ func (g *roundCollector) acceptTeam(p *Push) (complete bool) {
 	for i := range p.team().Size {
 		g.contributed[int(p.Worker)+i] = true
 	}
+	// p may be the sum of a whole team, of which p.Worker is the first. Add keeps it until its sibling has arrived,
+	// joins the two, and so on upwards. It returns the total once all workers are in.
 	p, complete = g.teams.Add(p.team(), p, g.join)
 	if complete {
 		g.addTotal(p)
@@ -97,6 +100,8 @@ func (g *roundCollector) join(left, right *Push) *Push {
 	if len(left.Change) == 0 {
 		sum, other = right, left
 	}
+	// state is the method's own state in this range. Release frees the buffers of a Push by calling its Done, so a sum
+	// that gets new buffers takes their Done too.
 	state := stateOf(g.parameters)
 	if packed, ok := state.(PackedState); ok {
 		offsets, change, done := packed.Join(left, right)
@@ -105,6 +110,7 @@ func (g *roundCollector) join(left, right *Push) *Push {
 		sum.Change = change
 		sum.Done = done
 	} else if len(other.Change) > 0 && slices.Equal(left.Offsets, right.Offsets) {
+		// Both have the same keys. AddMixed adds so many float32s, and the rest as float64s.
 		linalg.AddMixed(sum.Change, other.Change, len(state.Floats(sum)))
 	} else if len(other.Change) > 0 { // each team lists only the keys of its own rows
 		// This is the number of float32s for each key. It is derived from both lists, since one may be empty.
@@ -118,7 +124,8 @@ func (g *roundCollector) join(left, right *Push) *Push {
 	}
 	sum.Rows = left.Rows + right.Rows
 	sum.Loss = left.Loss + right.Loss
-	// sum may be the same Push as right, so right.Term is read here, before sum.Term is overwritten.
+	// Term and Others together have the fencing terms of all workers of a team, in order. sum may be the same Push as
+	// right, so right.Term is read here, before sum.Term is overwritten.
 	sum.Others = slices.Concat(left.Others, []param.Term{right.Term}, right.Others)
 	sum.Worker, sum.Term = left.Worker, left.Term
 	other.Release()

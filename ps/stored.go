@@ -51,6 +51,8 @@ func (r *Range) Values(offsets []uint32) ([]float32, error) {
 		return values, nil
 	}
 	r.parameters.read(values, offsets)
+	// A column counts as untrained if drawing its initial weights again gives the same bits. A Dense range, all of
+	// whose keys are updated in each round, is returned as it is.
 	if r.spec.Wide && r.spec.Initial != nil && !r.spec.Dense {
 		drawn := make([]float32, w)
 		for i, o := range offsets {
@@ -63,7 +65,8 @@ func (r *Range) Values(offsets []uint32) ([]float32, error) {
 	return values, nil
 }
 
-// SetColumns is SetWeights for some columns, by their ascending offsets. It is called once.
+// SetColumns sets the initial weights of some columns, by their ascending offsets. It is called once, before the first
+// contribution. The error is Invalid.
 func (r *Range) SetColumns(offsets []uint32, weights []float32) error {
 	if err := r.checkInitial(weights, len(offsets)*r.spec.Width); err != nil {
 		return err
@@ -83,6 +86,7 @@ func (r *Range) SetColumns(offsets []uint32, weights []float32) error {
 		slots += recentSlots
 	}
 	var all []float32
+	// The columns are written readKeys at a time. all has slot 0 of all their keys first, then slot 1, and so on.
 	for some := range slices.Chunk(offsets, readKeys) {
 		m := len(some) * r.spec.Width
 		all = resize(all, m*slots)
@@ -97,6 +101,7 @@ func (r *Range) SetColumns(offsets []uint32, weights []float32) error {
 func (r *Range) checkInitial(w []float32, n int) error {
 	_, anyValue := r.spec.Method.(optim.MeanChange) // this rule is for values such as masks, which may be infinite
 	switch {
+	// applied counts the updates so far, and Missing lists the workers that have not contributed to the current round.
 	case r.applied > 0 || len(r.Missing()) < r.spec.Workers:
 		return r.spec.errorf(param.Invalid,
 			"cannot set initial weights at version %d, after contributions have arrived", r.version)

@@ -146,9 +146,9 @@ func (g *columnGroups) runEnd(run int, columns uint32) uint32 {
 	return columns
 }
 
-// selectionIndex returns which of the selections the pass with a number updates. Pass 0 takes the extra selection at
-// the end. Later passes cycle through the groups, beginning with withBias. If the bias has a pass of its own, that ends
-// each cycle.
+// selectionIndex returns which of the selections the pass with a number updates. Selection 0 is the bias alone, and
+// selection 1+i is group i. Pass 0 takes the extra selection at the end. Later passes cycle through the groups,
+// beginning with withBias. If the bias has a pass of its own, that ends each cycle.
 func (g *columnGroups) selectionIndex(number int) int {
 	switch {
 	case number == 0:
@@ -197,8 +197,8 @@ func (g *columnGroups) assignGroups(nonzeros []float64, columns uint32) {
 type columnSelection struct {
 	// set has the selected columns, as positions among those that the host pulls.
 	set columnSet
-	// places maps each column of a worker's rows, and then the bias, to its position in the selection or to
-	// param.NoPlace.
+	// places maps each column of a worker's rows, and then the bias, to its position in the selection, or to
+	// param.NoPlace if it is not selected.
 	places []uint32
 }
 

@@ -23,6 +23,7 @@ import (
 // read whole (weights), and that subtracts no centers from the rows. Test rows of classes that the model lacks need the
 // general path, and so does an invalid unit with a negative number, which that path rejects.
 func (e *evaluator) evaluatesBlocks(u plan.Unit, model evaluationModel) bool {
+	// centers is set if the saved model does not fold the centers of the columns into its biases.
 	_, takesBlocks := model.Model.(BlockEvaluator)
 	if !takesBlocks || e.data.coded == nil || u.Number < 0 || model.weights == nil || model.centers != nil {
 		return false
@@ -45,9 +46,11 @@ func (e *evaluator) evaluateBlocks(ctx context.Context, u plan.Unit, model evalu
 	manifest, _ := e.data.dataOf(u.Set)
 	for shards := e.config.Plan.Measured(u, manifest); len(shards) > 0; {
 		taken, err := e.withFirstBlock(ctx, u.Set, shards, func(b *coded.Block) {
+			// A shard of the training data has both training and held-out rows. Bad rows belong to neither set.
 			belongs := e.data.rowFilter(u.Set, &b.CSR)
 			given := b.Weights
 			if u.Set == plan.SetTrain {
+				// The job's class weights apply only to the training rows.
 				b = e.data.weighClasses(b)
 			}
 			// Rows that the data gives the weight 0 are left out. Their features were not read, so they would count in
@@ -58,7 +61,8 @@ func (e *evaluator) evaluateBlocks(ctx context.Context, u plan.Unit, model evalu
 		if err != nil {
 			return nil, fmt.Errorf("load data shard %d: %w", shards[0].ID, err)
 		}
-		// The histograms of scores are set aside, and merged once at the end.
+		// The histograms of the predicted scores are set aside, since merging them once at the end is much faster than
+		// merging them one by one.
 		scores = append(scores, sum.Scores)
 		sum.Scores = metric.Histogram{}
 		shards = shards[taken:]

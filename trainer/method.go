@@ -38,7 +38,8 @@ type FullBatch interface {
 // (kind.Method.Exact), it can divide the team's rows among the cores as it likes. Otherwise it must add the workers
 // along the fixed tree of param.WorkerTeam, so that the result does not depend on where they run.
 type TeamContributor interface {
-	// Resume precedes each Read, with the first worker of the round. Unlike Read it may wait for servers.
+	// Resume precedes each Read, with the first of the host's workers in the round. Unlike Read it may wait for
+	// servers.
 	Resume(a Assignment) error
 	// ContributeTeam returns the sum of the parts that a team of consecutive workers has in the round.
 	ContributeTeam(team []Assignment) (*Contribution, error)
@@ -53,7 +54,8 @@ type Assignment interface {
 	Round() param.Round
 	// Context ends with the assignment.
 	Context() context.Context
-	// Load returns a shard of the training data, as ShardLoader.Load does.
+	// Load returns a shard of the training data. The rows may be shared, so they must not be changed. spare is nil, or
+	// memory that the result may use.
 	Load(id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error)
 	// Compute runs a computation, which must not wait for I/O. The worker does not count as stalled meanwhile.
 	Compute(f func())
@@ -83,7 +85,7 @@ func (r *activeWorker) loadFrom(shards ShardLoader, id param.ShardID, spare *bat
 	return rows, nil
 }
 
-// noteLoaded counts the time since the last phase as reading, and so many rows as progress.
+// noteLoaded counts the time since the last lap as reading, and so many rows as progress.
 func (r *activeWorker) noteLoaded(rows int) {
 	r.clock.lap(reading)
 	r.loaded.Add(int64(rows))
@@ -92,6 +94,8 @@ func (r *activeWorker) noteLoaded(rows int) {
 
 // Compute implements Assignment.
 func (r *activeWorker) Compute(f func()) {
+	// Slow just calls its argument, except in experiments that simulate a slow trainer. While compute runs, the host
+	// reports that it is computing, so that a long computation is not taken for a stall.
 	r.host.config.Slow(func() { r.host.compute(f) })
 	r.clock.lap(computing)
 	r.ticks.Add(1)

@@ -43,6 +43,7 @@ func ClassWeighted(shared *batch.CSR, labels, weights []float32) *batch.CSR {
 	rows.Weights = make([]float32, len(rows.Labels))
 	for i, label := range rows.Labels {
 		if k, ok := slices.BinarySearch(labels, label); ok { // bad rows and unseen classes get the weight 0
+			// batch.Weight is 1 for rows that have no weights of their own.
 			rows.Weights[i] = float32(batch.Weight(shared.Weights, i)) * weights[k]
 		}
 	}

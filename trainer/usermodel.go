@@ -44,6 +44,7 @@ func (s *minibatchLoop) userRound(ctx context.Context, model UserModel, block *b
 		columns = host.ranges.listed(model.Offsets(block))
 	}
 	keys := columns.keyCount()
+	// admitBatch fails if such a batch does not fit in memory, and adapts how many batches are computed at a time.
 	if err := host.admitBatch(host.memory.batchBytes(int64(keys), block.Rows()), keys); err != nil {
 		return err
 	}
@@ -60,10 +61,13 @@ func (s *minibatchLoop) userRound(ctx context.Context, model UserModel, block *b
 	var loss float64
 	var err error
 	if block.Rows() > 0 {
+		// Slow just calls its argument, except in experiments that simulate a slow trainer. compute keeps a long
+		// computation from being taken for a stall.
 		host.config.Slow(func() {
 			host.compute(func() { loss, err = model.Gradients(ctx, host.config.Servers, block, state, change) })
 		})
 	}
+	// After NaN or infinity, the message says which rows the batch was drawn from.
 	if param.KindOf(err) == param.Diverged {
 		rows := newBatchSource(host.config.Plan, nil, s.worker.ID).provenance(s.worker.Round())
 		return fmt.Errorf("round %d (%s): %w", s.worker.Round(), rows, err)
@@ -71,6 +75,7 @@ func (s *minibatchLoop) userRound(ctx context.Context, model UserModel, block *b
 	if err != nil {
 		return err
 	}
+	// A tick shows the coordinator that the worker makes progress.
 	s.assignment.ticks.Add(1)
 	s.push(ctx, s.worker.Push(change, int64(block.Rows()), loss))
 	return nil
@@ -90,6 +95,7 @@ func (e *evaluator) evaluateBatches(ctx context.Context, model UserModel, units 
 			sum := e.data.newSummary(u.Set)
 			batches := 0
 			err := e.eachRandomBatch(ctx, u, func(b *batch.Block) (err error) {
+				// The model's random draws depend only on the unit and the batch, so they are the same on any trainer.
 				b.Seed = plan.EvaluationSeed(u, batches)
 				batches++
 				model.Prepare(b)
@@ -131,6 +137,7 @@ func (e *evaluator) eachRandomBatch(ctx context.Context, u plan.Unit, use func(*
 		if err != nil {
 			return fmt.Errorf("load data shard %d: %w", s.ID, err)
 		}
+		// The window gets the shard's rows that belong to the unit's set, such as only the held-out ones.
 		collectRows(&window, rows, s, e.data.rowFilter(u.Set, rows))
 		isLast := i+1 == len(shards)
 		if !isLast && window.Rows() < max(evaluationWindowRows, 2*size) {
@@ -148,6 +155,7 @@ func (e *evaluator) eachRandomBatch(ctx context.Context, u plan.Unit, use func(*
 				n = len(order)
 			}
 			block.Reset()
+			// The last argument is the column of the bias, in which each row gets a 1.
 			block.Append([]*batch.CSR{&window}, order[:n], uint32(p.Train.Columns))
 			if err := use(&block); err != nil {
 				return err

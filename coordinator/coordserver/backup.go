@@ -33,6 +33,8 @@ func (s *Server) Backup(_ *parleyv1.BackupRequest, stream grpc.ServerStreamingSe
 	if !s.persists() {
 		return param.Errorf(param.Invalid, "this coordinator does not persist jobs: there is nothing to back up")
 	}
+	// A new leader must first have loaded its jobs. The argument of writeAll includes the jobs that would otherwise
+	// wait before retrying a failed write.
 	s.awaitRecovery(stream.Context())
 	s.writer.writeAll(true)
 	s.mu.Lock()
@@ -120,6 +122,7 @@ func readJobDir(dir string) (map[string][]byte, error) {
 		}
 		files := map[string][]byte{}
 		for _, e := range entries {
+			// isPartFile matches the parts of dictionaries, which sendJob adds, and not the files that end in .part.
 			if strings.HasPrefix(e.Name(), ".") || isPartFile(e.Name()) { // the former are temporary files
 				continue
 			}

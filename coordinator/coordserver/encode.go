@@ -66,6 +66,7 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 			f.State = o.Task.State
 			f.Results = o.Task.Results
 		}
+		// Scans returns the manifests by which the units are read. Those for training exist only after the fit.
 		packed := r.packedOf(r.machine.Scans())
 		m.Body = &parleyv1.CoordinatorMessage_Fit{Fit: f}
 		fill = func() { f.Train, f.Test = packed.manifests() }
@@ -90,6 +91,8 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		}
 		m.Body = &parleyv1.CoordinatorMessage_Create{Create: c}
 		fill = r.fillCreate(c)
+	// A probe tests a server's access to the checkpoint location. With Write the server writes a probe file there, and
+	// otherwise it looks for that file. Restart has a stream job ignore the checkpoints of earlier jobs.
 	case o.Probe != nil:
 		m.Body = &parleyv1.CoordinatorMessage_Probe{Probe: &parleyv1.Probe{
 			Job:     id,
@@ -102,6 +105,8 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		if p := r.machine.Plan(); o.Probe.Find && p != nil {
 			fill = func() { p.Hash() } // cache the hash now, since the machine will need it under the lock
 		}
+	// Snapshot has a server write its ranges for a checkpoint, possibly only their changes since the checkpoint in the
+	// directory Last. Commit then completes the checkpoint by writing its manifest.
 	case o.Snapshot != nil:
 		m.Body = &parleyv1.CoordinatorMessage_Snapshot{Snapshot: &parleyv1.Snapshot{
 			Job:    id,
@@ -123,6 +128,7 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 			Job:   id,
 			Units: buffer.Map(o.Evaluate, rpc.Unit),
 		}}
+	// Poll asks a node for its progress now, instead of with its next heartbeat.
 	case o.Poll:
 		m.Body = &parleyv1.CoordinatorMessage_Poll{Poll: &parleyv1.Poll{}}
 	case o.Save != nil:
@@ -133,6 +139,8 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		s := &parleyv1.StreamOrder{Job: id}
 		m.Body = &parleyv1.CoordinatorMessage_Stream{Stream: s}
 		fill = r.encodeStreamOrder(s, o.Stream)
+	// End has a node drop the job. With Again the job starts over, and with Disowned it goes on without this node. The
+	// server that gets DonePlan, the hash of the plan, marks the checkpoints as those of a finished job.
 	case o.End != nil:
 		m.Body = &parleyv1.CoordinatorMessage_End{End: &parleyv1.End{
 			Job:      id,
@@ -167,6 +175,8 @@ func (r *jobRecord) encodePlacement(m *parleyv1.CoordinatorMessage, o coordinato
 			Range: uint32(o.Yield.Range),
 			To:    o.Yield.To,
 		}}
+	// View tells a replica from earlier ones of its range. Whole says that the range has just moved to this server, and
+	// has served no worker there yet. Forget has the server that holds the replica delete it.
 	case o.Copy != nil:
 		m.Body = &parleyv1.CoordinatorMessage_Copy{Copy: &parleyv1.CopyOrder{
 			Job:    id,
@@ -196,6 +206,7 @@ func (r *jobRecord) encodePlacement(m *parleyv1.CoordinatorMessage, o coordinato
 			Job:     id,
 			Workers: buffer.Map(o.Assign, encodeAssignment),
 		}}
+	// Release has running workers end before the round Until.
 	case o.Release != nil:
 		m.Body = &parleyv1.CoordinatorMessage_Release{Release: &parleyv1.Release{
 			Job:     id,
@@ -277,10 +288,12 @@ func (r *jobRecord) encodeCreate(o *coordinator.CreateRangesOrder) *parleyv1.Cre
 	if p.Hashed() || !p.Train.Sparse || len(o.Ranges) == len(p.Ranges) {
 		c.Used = uint64(used)
 	}
+	// Layers has the sizes of a network's layers, and is empty for other models.
 	c.Layers = rpc.Numbers[uint64](p.Layers)
 	if o.From != nil {
 		c.From = encodeCheckpointName(*o.From)
 	}
+	// A range has the keys [Lo, Hi), in groups of Width that travel together. If it is Dense, each round updates all.
 	for _, id := range o.Ranges {
 		r := p.Ranges[id]
 		c.Ranges = append(c.Ranges, &parleyv1.Range{

@@ -37,6 +37,7 @@ func (jd *jobDriver) loadExcludingLocked(r *jobRecord, node param.NodeID) coordi
 		}
 		l.add(l.byJob[other], -1)
 		l.byJob[other] = nil // stays so if the machine panics
+		// guardLocked catches a panic and aborts the other job, so that its bug does not fail the job that asks.
 		jd.guardLocked(other, func() { l.byJob[other] = other.machine.Placement().Loads() })
 		l.add(l.byJob[other], 1)
 		if len(l.byJob[other]) == 0 {

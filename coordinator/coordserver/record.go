@@ -118,8 +118,8 @@ const keepEvents = 20000
 // that. Its status still has the latest events.
 const keepStreamEvents = 5000
 
-// newRecord returns the record of a job with a new machine and a new secret. submitted is a system time, and now is the
-// time for the machine.
+// newRecord returns the record of a job with a new machine and a new secret. submitted is a system time. now is the
+// time for the machine, whose clock leaves out the periods in which this process was suspended.
 func newRecord(id param.JobID, j *job.Job, config Config, submitted, now time.Time) *jobRecord {
 	hooks := config.hooksOf(j)
 	return &jobRecord{
@@ -170,7 +170,8 @@ func (r *jobRecord) wakeWatchers() {
 	r.changed = make(chan struct{})
 }
 
-// addNotice adds a message about the delivery to the status, but not to the log, whose last event is the job's end.
+// addNotice adds a message about the delivery to the status, but not to the log, whose last event is the job's end. The
+// delivery copies the results of an ended job from the cluster to its output.
 func (r *jobRecord) addNotice(e coordinator.Event) {
 	now := time.Now().UTC()
 	r.recent = append(r.recent, mustMarshal(eventLine(now, e)))
@@ -223,6 +224,7 @@ func eventLine(now time.Time, e coordinator.Event) artifact.Event {
 // finish builds the outcome of an ended job and frees its data, since the record is retained for long.
 func (r *jobRecord) finish(config Config) {
 	outcome := &parleyv1.Outcome{}
+	// Newest is the last complete checkpoint.
 	if c := r.machine.Newest(); c != nil {
 		outcome.HasCheckpoint = true
 		outcome.Checkpoint = uint64(c.Version)
@@ -244,6 +246,8 @@ func (r *jobRecord) finish(config Config) {
 	default:
 		stop, _ := errors.AsType[coordinator.StopError](cause)
 		outcome.Fault = rpc.Fault(cause)
+		// NoCheckpoint is not the opposite of HasCheckpoint. It says that the job was to resume, and could use none of
+		// the checkpoints that it found.
 		outcome.NoCheckpoint = new(errors.Is(cause, coordinator.ErrNoCheckpoint))
 		outcome.Stopped = phase == coordinator.Stopped
 		outcome.StopReason = stop.Reason
@@ -275,7 +279,8 @@ func (r *jobRecord) end(outcome *parleyv1.Outcome) {
 	r.wakeWatchers()
 }
 
-// hooksOf returns the hooks of a job's model kind, or nil.
+// hooksOf returns the hooks of a job's model kind, or nil. They are the functions by which a kind takes part in the
+// steps of a job, such as choosing its settings and writing its report.
 func (c *Config) hooksOf(j *job.Job) kind.Hooks {
 	if c.Hooks == nil {
 		return nil

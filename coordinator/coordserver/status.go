@@ -45,6 +45,7 @@ func (s *Server) nextWatchReply(job string, sent int) (*parleyv1.WatchReply, <-c
 	}
 	reply := &parleyv1.WatchReply{Status: s.driver.statusLocked(rec, s.nowLocked(), false)}
 	visible := committedState{events: len(rec.events), over: rec.over}
+	// A queued job's status gets its place in the queue.
 	s.driver.startRulesLocked().addPositions(reply.GetStatus())
 	if s.replicated() {
 		reply.Group = s.config.Group()
@@ -103,6 +104,7 @@ const latestMeasured = 10
 func (s *Server) Status(_ context.Context, r *parleyv1.StatusRequest) (*parleyv1.StatusReply, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	// In a Raft group only the leader responds.
 	if err := s.lead.check(); err != nil {
 		return nil, err
 	}
@@ -131,10 +133,12 @@ func (s *Server) Status(_ context.Context, r *parleyv1.StatusRequest) (*parleyv1
 			reply.Jobs = append(reply.Jobs, status)
 		}
 	}
+	// The statuses of queued jobs get their places in the queue.
 	s.driver.startRulesLocked().addPositions(reply.GetJobs()...)
 	reply.Members = s.members.membersLocked(now)
 	reply.Lost = s.members.roster.recentlyLost()
 	if r.GetJob() == "" {
+		// Each node's status gets the disk space that each job takes there.
 		s.jobs.storedByJob(reply.Members)
 	}
 	return reply, nil
@@ -145,6 +149,8 @@ func (s *Server) Status(_ context.Context, r *parleyv1.StatusRequest) (*parleyv1
 func (jd *jobDriver) statusLocked(r *jobRecord, now time.Time, detailed bool) *parleyv1.JobStatus {
 	m := &parleyv1.JobStatus{Job: string(r.id), Phase: string(coordinator.Failed)}
 	describe := func() { m = r.describe(&jd.config, now, detailed) }
+	// After a panic, guardLocked aborts the job, which gives it a new machine and an outcome. So a second try may
+	// succeed, and catch only logs a further panic.
 	ok := jd.guardLocked(r, describe)
 	if !ok {
 		m.Cause = r.outcome.GetFault().GetMessage()
@@ -222,6 +228,7 @@ func (r *jobRecord) describe(config *Config, now time.Time, detailed bool) *parl
 		m.Ended = r.ended.UnixMilli()
 		m.KeptUntil = r.ended.Add(config.Keep.For).UnixMilli()
 	}
+	// This adds which partitions of the data were read, and the result of run.publish.
 	r.describeSummary(m)
 	// Until the end is committed, the next leader could continue the job.
 	if config.Group != nil && r.over && !r.committed.over {

@@ -25,13 +25,17 @@ import (
 
 // Reporter is the hook of a kind with a section of its own in the report.
 type Reporter interface {
-	// Report adds that section. statistics and terms are ModelStatistics and Terms of the coordinator.Result.
+	// Report adds that section. statistics are numbers about the trained model in a layout that only its kind knows,
+	// such as the singular values of lsi. terms has the heaviest terms of each topic as JSON, for a topic model.
 	Report(r *artifact.Report, statistics []float64, terms []byte)
 }
 
 // New returns the report of a job that is done. j is the job as it was submitted, version that of
 // Parley, and nodes the number of nodes that have worked on it.
 func New(j *job.Job, hooks kind.Hooks, x coordinator.Result, version string, nodes int) *artifact.Report {
+	// Among the fields of x, Trained is the number of epochs of this run, which leaves out those before a resume.
+	// Overrides are the settings that repeat a run which the time limit has cut short. Unknown counts the evaluated
+	// nonzeros whose column the model lacks.
 	rows := x.Rows
 	decisions := append([]json.RawMessage{}, x.Train.Decisions...)
 	for _, d := range x.Chosen {
@@ -87,6 +91,7 @@ func New(j *job.Job, hooks kind.Hooks, x coordinator.Result, version string, nod
 	r.Window = x.Train.Window
 	r.Publication = x.Publication
 	r.StartFrom = startFrom(x.Plan)
+	// Selection is set if validation has chosen this job among several drafts, the candidates.
 	if j.Selection != nil {
 		r.Candidates = j.Selection.Candidates
 	}
@@ -100,6 +105,7 @@ func New(j *job.Job, hooks kind.Hooks, x coordinator.Result, version string, nod
 // startFrom returns what a job has taken from model.start_from, or nil if it has started from scratch. It may take the
 // earlier model's parameters, the settings that its job has searched for, or both.
 func startFrom(p *plan.Plan) *artifact.StartFrom {
+	// Each method Why... returns the reason for not reusing something, or "" if it is reused.
 	if p.Reuse().WhyFromScratch() != "" {
 		return nil
 	}

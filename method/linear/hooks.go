@@ -16,10 +16,11 @@ import (
 type Hooks struct{}
 
 // Prepare runs before training, on the trainer that has a sample of the rows. For a regression or two classes, it lets
-// a pilot choose the L2 penalty: a few quick fits to the sample, compared by validation. It records the winner as
-// found.Statistics.Precision, from which the job's default L2 strength is derived. That is 0 if no candidate clearly
-// beats the usual one, or if the job needs no pilot. Only mini-batch training on sparse rows needs one.
+// a pilot choose the L2 penalty: a few quick fits to the sample, compared by validation. Only mini-batch training on
+// sparse rows needs one.
 func (Hooks) Prepare(_ context.Context, s *choice.Sample, found *plan.SampleStatistics) error {
+	// Precision is not the metric of that name, but the L2 strength times the number of rows, from which the job's
+	// default model.l2 follows. It is 0 if the job needs no pilot, or if no candidate clearly beats the usual one.
 	if s.Job.Model.RowLoss().Labels == objective.Numbers || len(s.Labels) == 2 {
 		found.Statistics.Precision = choice.LinearPilot.Precision(s.Job, s.Sample, found.Statistics)
 	}

@@ -66,12 +66,16 @@ func New(s Settings) (Rule, error) {
 		s.Epsilon = Default(s.Kind).Epsilon
 	}
 	g := gradientRule{rate: s.Rate, l2: s.L2, decay: s.Decay, clip: s.Clip, schedule: s.Schedule}
+	// Gradient makes workers push gradients instead of taking local steps, as they always do for the last three kinds.
+	// Schedule.Rounds is the length of the run, over which some rules decay.
 	switch s.Kind {
 	case "sgd":
 		if s.Gradient {
 			return gradientSGD{g}, nil
 		}
 		rule := sgd{rate: s.Rate, penalty: newL2Step(s)}
+		// The servers apply a falling share of the changes in the last rounds, so that the last batch does not
+		// dominate.
 		if s.Cooled {
 			return cooledSGD{rule, max(1, s.Schedule.Rounds)}, nil
 		}
@@ -81,10 +85,12 @@ func New(s Settings) (Rule, error) {
 			return gradientAdaGrad{g, s.Epsilon}, nil
 		}
 		rule := adagrad{rate: s.Rate, epsilon: s.Epsilon, penalty: newL2Step(s)}
+		// This variant is for standardized rows. Its large epsilon keeps the first gradients from dominating a weight.
 		if s.Damping > 0 {
 			rule.epsilon = s.Damping
 			return dampedAdaGrad{rule, float64(max(1, s.Schedule.Rounds))}, nil
 		}
+		// This variant is for sparse rows. It normalizes the features, so that one learning rate suits any data.
 		if s.Adaptive {
 			return normalizedAdaGrad{rule, float64(max(1, s.Schedule.Rounds)), s.SparseStream}, nil
 		}
@@ -110,6 +116,7 @@ type l2Step struct {
 
 func newL2Step(s Settings) l2Step {
 	p := l2Step{rate: s.Rate * s.L2, shares: []float64{1}}
+	// 0 says that every worker touches all keys in every round, so that one share serves them all.
 	if s.Workers == 0 {
 		return p
 	}

@@ -225,7 +225,8 @@ type clientSetup struct {
 	Servers    []serverAddresses // by range
 }
 
-// serverAddresses are where a server listens: for pulls and pushes, and for the baseline transfer.
+// serverAddresses are where a server listens: Data for pulls and pushes, and Copy for the baseline transfer. Copy has
+// nothing to do with replicas, unlike serverSetup.Copies and CopyAt.
 type serverAddresses struct{ Data, Copy string }
 
 // serverFailure is a server's last message if it fails.

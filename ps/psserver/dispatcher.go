@@ -95,6 +95,7 @@ func (l *rangeDispatcher) serveQueue(h *hostedRange) {
 // weight returns the bytes of a request, or of the response to it where that is more. It is capped, so that the largest
 // request still fits into an empty queue.
 func (x *rangeRequest) weight() int64 {
+	// Bound is an upper bound on the encoded size of the request.
 	bytes := x.request.Bound()
 	if !x.request.Push {
 		// A pull lists columns, and gets hosted.floats float32s for each.

@@ -56,6 +56,7 @@ func (o *replyQueue) wait(ctx context.Context, bytes int64) {
 
 // drain sends what is put until ctx ends or the stream breaks.
 func (o *replyQueue) drain(ctx context.Context, stream grpc.ServerStream) error {
+	// The Sender encodes the frames. It remembers which jobs and key lists the peer knows, so each stream has its own.
 	frame := wire.Frame{Sender: wire.NewSender()}
 	return o.queue.Drain(ctx, func(items []wire.Reply) error { return o.send(stream, &frame, items) })
 }
@@ -75,6 +76,7 @@ func (o *replyQueue) send(stream grpc.ServerStream, frame *wire.Frame, items []w
 		}
 		items = items[n:]
 		o.bytes.Add(-int64(bytes))
+		// Wake signals the channel without blocking.
 		clock.Wake(o.room)
 	}
 	return nil

@@ -58,6 +58,8 @@ func (g *GLM) fold() int {
 func (g *GLM) recordFoldLoss() {
 	level := int(-g.level)
 	weight := g.weight
+	// g.path has the current fold's mean validation loss at each level. g.heldOutLoss sums the losses of the completed
+	// folds by level, and g.depth is the number of levels that any of them has reached.
 	path := g.path[:level+1]
 	path[level] = g.loss / max(weight, math.SmallestNonzeroFloat64)
 	g.restart()
@@ -73,6 +75,7 @@ func (g *GLM) recordFoldLoss() {
 	g.depth = max(g.depth, len(path))
 	g.level = 0
 	g.foldsDone++
+	// The search ends here, and the final model is trained on all rows at the best level.
 	if late || g.fold() == 0 {
 		g.level = -g.bestLevel()
 		g.foldsDone = g.folds

@@ -28,6 +28,7 @@ func New(s Settings) (optim.FullBatch, error) {
 	if err := s.Check(); err != nil {
 		return optim.FullBatch{}, err
 	}
+	// The function gets the first key of a range, and its number n of keys. A key is one parameter.
 	return optim.NewFullBatch(func(_, n int) optim.FullBatchOptimizer {
 		if s.Solver.Damped && s.Parts > 0 {
 			return newFoldSearch(s, n)

@@ -42,11 +42,13 @@ func (p *pass) measure(rows *batch.CSR, c chunk, columns int) {
 		p.matrix.Square(excess[:])
 	}
 	for at := 0; at < len(c.trained) && (len(rows.Columns) > 0 || m.raisesCurvature()); at++ {
+		// Known returns the row's sparse nonzeros, without those in columns that the model lacks.
 		index, values, _ := rows.Known(c.trained[at], columns)
 		hessians := p.hessians[at*m.Outputs:][:m.Outputs]
 		if len(index) > 0 {
 			scatter(first, index, values, hessians)
 		}
+		// A row's excess is the sum of x² - 1 over its nonzeros. The branches differ only in where its values are.
 		if m.raisesCurvature() && f != nil {
 			raiseCurvature(hessians, mean, f.excess[c.trained[at]])
 		} else if p.matrix != nil { // it implies several outputs, and so raisesCurvature
@@ -106,6 +108,7 @@ func (p *pass) sampleHead(rows *batch.CSR, trained []int, columns int, threshold
 		if !(curvature > draw*threshold) {
 			continue
 		}
+		// The sampler sums the Gram matrix, which has the weighted products of all pairs of head columns.
 		g := p.sampler
 		weight := max(curvature, threshold) // the curvature divided by the probability of the draw
 		if len(p.block.Fields) > 0 {        // rows lacks the values of the fields, so addDrawn expands the row

@@ -23,16 +23,9 @@ import (
 // (the second derivative of the loss), and the Gram matrix of the head, which is the most frequent columns. The path
 // lowers the L2 strength level by level, and may choose it by validation on s.folds folds.
 //
-// The branches depend on these settings, which package choice derives from the job and the data:
-//
-//   - Prior says that the L2 penalties pull towards the initial weights (slotPrior) instead of 0, as in a warm start.
-//     With KeepsPenalty only the path's penalty does so. Factors, unless it is empty, scales the job's own for each
-//     key.
-//   - Dense says that most columns are numbers that every row has. The first HeadAfter passes do without the Gram
-//     matrix. BoundSteps marks a loss whose curvature changes much within a step. Dispersion is 0 for the squared loss.
-//   - NullLoss is the mean loss of the null model, which has only biases, above that of a perfect model. Deviance is
-//     above 0 for counts and a few other losses. Means has each output's mean label, and is nil for losses whose
-//     optimum need not match it, such as the hinge. AllKeys says that ranges also store the columns that no row has.
+// The settings come from the embedded Method. Three of them shape the penalties. Prior says that the L2 penalties pull
+// towards the initial weights (slotPrior) instead of 0, as in a warm start. With KeepsPenalty only the path's penalty
+// does so. Factors, unless it is empty, scales the job's own penalties for each key.
 
 // solver is the part of the method that runs on a parameter server, for one range. It implements ps.SparseSolver. Its
 // objective is the mean loss, plus the job's penalties, plus an L2 penalty whose strength the path sets.
@@ -116,12 +109,17 @@ func (s *solver) Progress(int64) optim.Progress { return s.reported }
 func (s *solver) task() task {
 	t := s.path.task
 	// In a multiclass model, a few rows can carry all of a class's curvature, which then changes with every step.
+	// BoundSteps marks a loss whose curvature changes much within a step, and Backtracks counts the rejected steps
+	// since the last accepted point.
 	volatile := s.line.Backtracks > 0 || s.Outputs > 1 && s.BoundSteps
 	stale := volatile && s.age > 0 || s.age >= min(8, 2+s.path.passes/3)
+	// Dense says that most columns are numbers that every row has.
 	if s.Dense { // measuring costs several passes, and the curvature of a dense column changes slowly
 		stale = s.line.Backtracks > 0 && s.age > 1 || s.age >= min(8, 3+s.path.passes/2)
 	}
+	// Stepped is false if the trial point is the accepted point. Dispersion is 0 only for the squared loss.
 	t.refresh = !s.line.Stepped() || stale && s.Dispersion != 0 // the squared loss has a constant curvature
+	// The first HeadAfter passes do without the Gram matrix.
 	t.postponed = s.path.passes < s.HeadAfter
 	// Once the postponement has ended, every pass measures the Gram matrix until one of them is accepted.
 	if s.HeadAfter > 0 && !t.postponed && s.path.passes-s.line.Backtracks <= s.HeadAfter {
@@ -131,7 +129,8 @@ func (s *solver) task() task {
 }
 
 // exchangeSize returns the size of a rangeMessage in a round: the number of sums (terms) and of broadcast values
-// (entries). Attachment fills them in.
+// (entries). Attachment fills them in. After the pass, an epoch's rounds are the first loop of L-BFGS's two-loop
+// recursion, the last range's solve for the head, the use of that solution by all ranges, and the second loop.
 func (s *solver) exchangeSize(round param.Round) (terms, entries int) {
 	switch phase := round % rounds; {
 	case phase == roundPass:
@@ -157,6 +156,8 @@ func (s *solver) Sums(round param.Round) ps.SumLayout {
 	}
 	layout := ps.SumLayout{PerKey: s.task().floatsPerKey(), Scalars: newPassSums(s.Outputs).fields().Len()}
 	if s.task().measuresGram() {
+		// Each range sums the same share of the Gram matrix as it has of the keys. In the next round it forwards that
+		// part to the last range, as gramPart.
 		from, to := trainer.ExtraPart(packedGramSize(len(s.Head)), s.span, param.Key(s.Columns+1)*param.Key(s.Outputs))
 		layout.Scalars += to - from
 	}
@@ -203,6 +204,8 @@ func (s *solver) Step(round param.Round, sums, scalars []float32) {
 	case phase == roundFirstLoop:
 		s.firstLoop(totals)
 	case phase == roundSolveHead:
+		// The decrement is the decrease of the objective that a Newton step with a diagonal Hessian predicts. The path
+		// uses it to tell when the fit has converged.
 		s.path.decrement = totals[1] / 2 // totals has the two sums of sumNorms, and then the entries of broadcastHead
 		if s.head != nil {
 			s.head.solve(totals[0], totals[2:])
@@ -226,7 +229,8 @@ const (
 )
 
 // sumTrial computes a block's part of the sums that describe the trial point. slotGradient lacks the L1 penalty, so the
-// slope gets that penalty's change, which is linear within an orthant.
+// slope gets that penalty's change, which is linear while no weight changes its sign. penalized narrows a block to the
+// keys that have penalties, normally all but the biases.
 func (s *solver) sumTrial(b block, terms []float64) {
 	terms[termSlope] = lbfgs.Slope(b)
 	b = b.penalized()
@@ -264,7 +268,8 @@ func (s *solver) evaluate(sums, scalars []float32) {
 			pass.trial[termPenalty] = own
 		}
 	}
-	// Weights that are not 0 come from an earlier fit. The strong penalties of the path would only shrink them again.
+	// Weights that are not 0 come from an earlier fit. The strong penalties of the path would only shrink them again,
+	// so it enters the level after all its Strengths. shortcut says that they are those of model.start_from.
 	if s.path.passes == 0 && s.folds == 0 && pass.trial[termDistance] > 0 {
 		s.path.enter(len(s.Strengths))
 		if s.shortcut {
@@ -280,6 +285,9 @@ func (s *solver) evaluate(sums, scalars []float32) {
 	s.reported.Weight = s.weight
 	change := s.path.objectiveOf(pass) - s.path.objective
 	slope := pass.trial[termSlope]
+	// A step is rejected if the objective has fallen by too little for its slope (the Armijo condition). Backtrack
+	// shortens it, or reports that the search has failed and returned to the accepted point. The path counts such
+	// failures as stalls, and is stuck after two in a row.
 	if s.line.Rejects(change, slope) {
 		if s.line.Backtrack(&s.recursion, change, slope, s.path.roundingError()) {
 			s.path.stalls++
@@ -292,6 +300,7 @@ func (s *solver) evaluate(sums, scalars []float32) {
 	}
 	s.age++
 	if refresh {
+		// After the gradient, sums has each key's curvature-weighted sum of values, and then that of their squares.
 		s.refresh(sums[s.Keys:], gram)
 	}
 	s.accept(sums[:s.Keys], pass)
@@ -299,14 +308,16 @@ func (s *solver) evaluate(sums, scalars []float32) {
 
 // beginAtEarlierModel takes the first pass of a fit that starts at the weights of model.start_from.
 func (s *solver) beginAtEarlierModel(sums []float32, pass *passSums) {
-	// Tolerances are relative to the gain. Counting it from the null model ends the fit as near to the optimum as one
-	// from scratch. The losses of counts have an unknown offset, so these fits keep the stricter tolerance.
+	// Tolerances are relative to the gain, the decrease of the objective so far. Counting it from the null model, which
+	// has only biases and the loss NullLoss, ends the fit as near to the optimum as one from scratch. Deviance is above
+	// 0 for counts and a few other losses. These have an unknown offset, so their fits keep the stricter tolerance.
 	if s.Deviance == 0 && pass.weight > 0 {
 		s.path.gain = max(0, s.NullLoss-s.path.objectiveOf(pass))
 	}
 	// A column that no row has any more has the optimum 0, which steps would only approach. Sparse and hashed models
-	// would then keep every column of all earlier days. Such a column has no curvature, which tells nothing for the
-	// losses without Means, since these have none on many rows.
+	// would then keep every column of all earlier days. Such a column is recognized by having no curvature. That tells
+	// nothing for the losses without Means, such as the hinge, since these have none on many rows. AllKeys says that
+	// ranges store the columns that no row has in any case.
 	if s.AllKeys || s.Means == nil {
 		return
 	}
@@ -329,18 +340,22 @@ func (s *solver) accept(sums []float32, pass *passSums) {
 	if stepped {
 		s.recursion.Pairs++
 	}
+	// The path may change its strength here. It asks for a new direction (takeStep), for another pass at the same
+	// point, or for a new fit from the prior (startOver).
 	next := s.path.advance(pass, stepped)
 	s.each(func(b block) {
 		gradient := b.Slot(slotWork)
 		clear(gradient)
 		linalg.Axpy(gradient, gradient, sums[b.lo:b.hi], float32(1/s.weight))
 		s.addPenalty(b.penalized(), slotWork, s.l2, before)
+		// Accept takes the new gradient from slotWork. After a step it stores the pair s and y, which Pairs has
+		// counted.
 		s.recursion.Accept(b, stepped)
 		if next == startOver { // the accepted point stays the model until the next pass, in case the job ends here
 			copy(b.Slot(slotTrial), b.Slot(slotPrior))
 		}
 		s.changeStrength(b.penalized(), s.path.strength()-before)
-		s.setPseudoGradient(b.Slot(slotWork), b) // the two-loop recursion starts from this vector
+		s.setPseudoGradient(b.Slot(slotWork), b) // the recursion starts from this; without L1 it is the gradient
 	})
 	if next == startOver {
 		s.recursion.Pairs = 0

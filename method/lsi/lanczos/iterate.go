@@ -51,6 +51,7 @@ func (l *Lanczos) decideIteration(p position, epoch int, h, g []float64, state *
 	linalg.AddScaled(columns, state.h, 1)
 	diagonal := columns[(m-b)*b:] // the panel's block on the diagonal of T
 	newest := 0.0                 // the largest Rayleigh quotient in the panel
+	// state.empty marks the panel's empty columns. tiny is a positive number below the square of any float32.
 	for j, empty := range state.empty {
 		if empty { // this column of W was a random direction, and not a product
 			clearColumn(r, j, b)
@@ -66,6 +67,7 @@ func (l *Lanczos) decideIteration(p position, epoch int, h, g []float64, state *
 	var ritz []float64
 	var err error
 	if l.checkIsDue(p, epoch, &state.control) {
+		// The basis grows only at a check. The ranges get the new size with the decision.
 		p.extra = l.extraColumns(epoch, size)
 		l.extendT(state.t, m, m, columns)
 		next, ritz, err = l.check(p, epoch, r, state)
@@ -100,6 +102,8 @@ func (l *Lanczos) check(p position, epoch int, r []float64, state *workerState) 
 				"since many singular values are equal or 0: raise it, or lower model.topics",
 			l.Passes, state.vectors, l.Topics)
 	}
+	// s.values and s.residuals are those of the active pairs, by descending value, and s.locked has the values of the
+	// locked ones. The last argument says that the vectors will surely be needed, for a restart or for the result.
 	s := newRitzPairs(p, state.t, r, l.Block, full || end)
 	if state.vectors >= l.Topics {
 		// A cycle that has yet to multiply its random directions has shown nothing, unless there are none left.
@@ -125,8 +129,7 @@ func (l *Lanczos) estimate(p position, epoch int, s *ritzPairs, c *control) (end
 	if p.precise {
 		tolerance /= 4 // a margin, so that the measurement does not miss again
 	}
-	// Only the first needed active pairs have to converge in this cycle. residualUnit is the residual that a tolerance
-	// of 1 would allow for a value, and unitRoundoff is the relative rounding error of float32.
+	// Only the first needed active pairs have to converge in this cycle. complete assumes that they do.
 	needed, complete := l.goal(p, s, last)
 	worst := 0.0
 	onlyRounding := true
@@ -134,13 +137,18 @@ func (l *Lanczos) estimate(p position, epoch int, s *ritzPairs, c *control) (end
 	for i, residual := range s.residuals[:needed] {
 		value := max(s.values[i], last)
 		top := max(s.values[0], last)
+		// residualUnit is the residual that a tolerance of 1 would allow. It is relative to the largest singular value,
+		// but at most to ownScale times the pair's own, so that small values are accurate too.
 		relative := residual / residualUnit(value, top, ownScale)
 		worst = max(worst, relative)
 		c.reported = max(c.reported, min(1, residual/math.Sqrt(value*first)))
-		// A locked vector is off by a rounding error, which leaves the square of that of its eigenvalue in the
-		// products.
+		// A pair has not converged if its residual exceeds both the tolerance and what rounding explains. unitRoundoff
+		// is the relative rounding error of float32. A locked vector is off by such an error, which leaves its square
+		// times the vector's eigenvalue in the products.
 		if relative > tolerance && residual > unitRoundoff*(top+float64(16*unitRoundoff*first)) {
 			onlyRounding = false
+			// This value may still rise by its residual. So only the active pairs before it, and the locked values of
+			// at least that size, which countFrom counts, are known to lead.
 			complete = min(complete, i+countFrom(s.locked, s.values[i]+residual))
 		}
 	}
@@ -193,6 +201,7 @@ const (
 
 // extraColumns returns by how much the basis is enlarged. That happens once a job has taken clearly more passes than
 // text would. The usual cause is a cluster of close values, which hardly converges until a restart can keep all of it.
+// size is the shape of A, so a column of V has size.columns elements.
 func (l *Lanczos) extraColumns(epoch int, size shape) int {
 	if epoch < l.amplePasses() {
 		return 0

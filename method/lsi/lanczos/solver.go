@@ -256,8 +256,8 @@ func (l *Lanczos) sumCount(p position, phase int) int {
 		return l.stride() * (1 + l.panelWidth(p)) // the diagonal of D, and EᵀP
 	case p.stage == stageIterate:
 		return []int{0, (p.near + b) * b, (p.m + b) * b}[phase] // H and G, or H' and G'
-	// Once all of X is multiplied, phase 1 sums four numbers for each topic. Phase 2 sums XᵀX, XᵀW and WᵀW, if X is to
-	// be examined.
+	// Once all of X is multiplied, W is AᵀA·X. Phase 1 then sums x², x·w, w² and x³ over each topic's columns x and w.
+	// Phase 2 sums XᵀX, XᵀW and WᵀW, if X is to be examined.
 	case p.stage == stageMeasure && p.near >= l.Topics:
 		return []int{0, 4 * l.Topics, 3 * p.m * p.m}[phase] // see rangeState.addMeasured
 	}
@@ -265,13 +265,14 @@ func (l *Lanczos) sumCount(p position, phase int) int {
 }
 
 // decideRound returns worker 0's contribution in phases 1 and 2, from the ranges' attachments without their headers.
-// Once in each pass it also returns the largest residual, which is 1 if it is unknown. hurry asks the method to finish
-// as soon as it has a vector for each topic. The error is Invalid.
+// Once in each pass it also returns the largest residual, which is 1 if it is unknown. size has the rows and columns of
+// A. hurry asks the method to finish as soon as it has a vector for each topic. The error is Invalid.
 func (l *Lanczos) decideRound(p position, round param.Round, attachments [][]float32, size shape, hurry bool) (
 	answer record.Fields, residual float64, err error) {
 	b := l.Block
 	epoch := int(round) / PhaseRounds
 	phase := int(round) % PhaseRounds
+	// These passes decide nothing, and only report that the residual is unknown.
 	if phase == 2 && (p.stage == stageMean || p.stage == stageMeasure && p.near < l.Topics) {
 		return nil, 1, nil
 	}
@@ -293,6 +294,7 @@ func (l *Lanczos) decideRound(p position, round param.Round, attachments [][]flo
 	var d decision
 	var matrices record.Fields
 	switch n := len(totals) - b*b; {
+	// checkVectors judges each vector by itself, and has X examined only if that shows a fault that could be mended.
 	case p.stage == stageMeasure && phase == 1:
 		d = l.checkVectors(totals, epoch, &state.control)
 		matrices = record.Fields{totals}
@@ -301,8 +303,10 @@ func (l *Lanczos) decideRound(p position, round param.Round, attachments [][]flo
 			residual = max(residual, t.Residual)
 		}
 	case p.stage == stageMeasure:
+		// checkSubspace judges the vectors together. For refine and relock, matrices says how to improve X.
 		d, matrices, err = l.checkSubspace(p, totals, epoch, state, size)
 	case phase == 1:
+		// totals has H and then G. R is the Cholesky factor of G - HᵀH, and S is its inverse.
 		r, s, illConditioned := firstFactor(totals[:n], totals[n:], b)
 		d.illConditioned = illConditioned
 		matrices = record.Fields{totals[:n], s, r}
