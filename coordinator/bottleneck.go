@@ -133,6 +133,7 @@ func (m *usageMeter) newDiagnosis(all []processUse, clock phaseSeconds, workers 
 
 // bottleneck returns LimitedBy and Summary of artifact.Utilization.
 func (d *diagnosis) bottleneck() (limitedBy, summary string) {
+	// allPhases stands in for the index of a phase, and selects the sum over all of them.
 	total := d.clock.in(allPhases)
 	idle, _, measured := d.idleCores(allPhases)
 	if total < minDiagnosed || !measured {

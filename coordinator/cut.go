@@ -25,8 +25,8 @@ import (
 	"parley/internal/param"
 )
 
-// skippedTrial is the score of the trial at which a search was cut. No loss is -Inf, so the scores in a checkpoint
-// tell that too.
+// skippedTrial is the score of the trial at which a search was cut. No real trial scores -Inf, so the list of scores,
+// which checkpoints store, also records where the search was cut.
 var skippedTrial = Score(math.Inf(-1))
 
 // boundary returns the first round from r on at which training can end. Each row must have been learned from, and a
@@ -43,6 +43,7 @@ func (j *earlyStopping) boundary(r param.Round) param.Round {
 // when the next pass has shown that it lowers the loss. A method with FinishesOnRequest, that of lsi, needs further
 // passes to turn its state into a model, and has none before it has found a vector for each topic.
 func leastEpochs(j *job.Job) int {
+	// Optimizer marks the full-batch methods that optimizer.kind selects, such as Newton's method.
 	if j.Method().Optimizer {
 		return 2
 	}
@@ -59,15 +60,16 @@ func (j *earlyStopping) cut() param.Round {
 	if fit.Method().FinishesOnRequest { // such a method carries out a cut itself, in further rounds
 		return 0
 	}
-	// run.cut applies unless the clock has cut already, or this run is a trial, which Run.Validation marks.
+	// run.cut applies unless the clock has cut already, or this run is a trial, which Run.Validation marks. CutOfFit
+	// returns its Round, or in the second fit of data.refit its RefitRound.
 	if _, round := fit.CutOfFit(); round > 0 && j.timeCut == 0 && fit.Run.Validation == nil {
 		return j.boundary(param.Round(round) * j.cutUnit())
 	}
 	return j.timeCut
 }
 
-// cutUnit returns the rounds for which run.cut.round counts one. For an additive model it counts passes, which earlier
-// releases made in one round each.
+// cutUnit returns the rounds for which run.cut.round counts one. For an additive model, whose method HasTerms marks, it
+// counts passes, which earlier releases made in one round each.
 func (j *earlyStopping) cutUnit() param.Round {
 	if p := j.data.plan; p.Job.Method().HasTerms {
 		return p.PerEpoch
@@ -115,6 +117,9 @@ func (c *workerSet) furthestRound() param.Round {
 // it has been. All workers are assigned again, since they may have ended at the old one.
 func (t *trainingWorkflow) postponeCut() {
 	switch j := &t.stopping; {
+	// curve.pause.round is above 0 while the workers are ordered to halt after an epoch, so that the model can be
+	// validated for a point of its learning curve (curve.go). The cut is then checked by a later call, once the pause
+	// has been given up or its evaluation has ended. No pause begins after the clock has chosen a cut.
 	case j.timeCut == 0 || t.curve.pause.round > 0 || t.phase != Training && t.phase != Evaluating:
 		return
 	case t.workers.furthestRound() > j.timeCut: // the order came too late
@@ -126,6 +131,7 @@ func (t *trainingWorkflow) postponeCut() {
 		return
 	}
 	t.workers.unassignAll()
+	// The units are the pieces of an evaluation, which may have begun for the model at the old cut.
 	t.units.reset()
 	t.enter(Training)
 }
@@ -147,18 +153,22 @@ func (r RangeStatus) hasStartedOver() bool {
 	for epoch := range r.Tallies {
 		gain = max(gain, first-r.acceptedLoss(epoch))
 	}
+	// lastLoss is the acceptedLoss of the latest epoch, so the left side is what the current fit has gained.
 	return first-r.lastLoss() < most*gain
 }
 
 // cutSoFar returns the run.cut that repeats the job up to the end of the current fit.
 func (t *trainingWorkflow) cutSoFar() job.Cut {
-	// A method with FinishesOnRequest reports in its outcome the round in which it was asked to finish.
+	// GivenCut is the job's own run.cut, the only source of Choice, since that choice precedes the job. A method with
+	// FinishesOnRequest reports in its outcome the round in which it was asked to finish.
 	c := job.Cut{Choice: t.job.Run.GivenCut().Choice, Round: int(t.ranges.status[0].outcome().Cut)}
 	// Trials count from 1. Some kinds, such as als, search on a sample instead, and the manifest then has the cut.
 	c.Trial = cmp.Or(slices.Index(t.trials.scores, skippedTrial)+1, t.data.train.CutTrial)
 	if t.stopping.isCut() {
 		c.Round = int(t.stopping.cut() / t.stopping.cutUnit())
 	}
+	// firstFit is set during the second fit of data.refit, so c describes that one. The first fit needs no Round: if
+	// its training is cut, the second fit is skipped (timeBudget.skipsRefit). Only its search can have been cut.
 	if t.firstFit != nil {
 		return job.Cut{Choice: c.Choice, Trial: t.firstFit.CutTrial, RefitTrial: c.Trial, RefitRound: c.Round}
 	}
@@ -183,6 +193,7 @@ func (t *trainingWorkflow) reportCut(r *Result) {
 		}
 	}
 	unit := "epochs"
+	// VariableSize marks boosted trees, whose users count trees and not epochs.
 	if t.job.Model.About().VariableSize {
 		unit = "trees"
 	}

@@ -63,6 +63,7 @@ func (p *Placement) Serves(node param.NodeID) bool {
 func (p *Placement) CanFailOver(node param.NodeID) bool {
 	r := p.ranges
 	return p.over() || !slices.ContainsFunc(r.of(node), func(id param.RangeID) bool {
+		// r.ready says that all servers have created their ranges, which they have not during a rollback.
 		return !r.ready() || !r.replicas[id].ready || r.promoting(id)
 	})
 }
@@ -72,6 +73,7 @@ func (p *Placement) Busy(node param.NodeID) bool {
 	if p.over() {
 		return false
 	}
+	// moving is the move of a range between two servers that is in progress, or nil.
 	if v := p.ranges.moving; v != nil && (v.from == node || v.to == node) || p.scan.active() == node {
 		return true
 	}
@@ -79,7 +81,8 @@ func (p *Placement) Busy(node param.NodeID) bool {
 	if p.checkpoints.pending() {
 		return true
 	}
-	// A node that is opening the data or probing the storage may soon be able to take the work.
+	// A node that is starting may soon be able to take the work. That is a trainer that was asked to open the data and
+	// has not responded, or a server that is checking whether it can reach the checkpoint location.
 	starting := p.members.any(func(x *member) bool {
 		return !x.draining && (x.trainer == asked || x.storage == storageProbing)
 	})
@@ -87,13 +90,15 @@ func (p *Placement) Busy(node param.NodeID) bool {
 	if p.data.plan == nil || !starting && (len(p.serverPool()) == 0 || len(p.trainers()) == 0) {
 		return false // no other node could take its work
 	}
+	// A worker is finished once it has run its last round. units.on counts the node's work units.
 	works := slices.ContainsFunc(p.workers.all, func(w *worker) bool { return w.node == node && w.state != finished })
 	return works || len(p.ranges.of(node)) > 0 || p.units.on(node) > 0
 }
 
 // DrainDelayed reports whether a node has work that cannot move yet, because a move or a fence waits for a computation.
 func (p *Placement) DrainDelayed(node param.NodeID) bool {
-	// heartbeats spans several heartbeats, so that one that is late does not end the delay.
+	// idleFor says that no node has reported a computation for the job for that long. heartbeats spans several
+	// heartbeats, so that one that is late does not end the delay.
 	const heartbeats = 2 * time.Second
 	return p.Busy(node) && (p.ranges.moving != nil || p.workers.any(fencing)) && !p.idleFor(heartbeats)
 }
@@ -112,7 +117,8 @@ type NodeLoad struct {
 	Workers int
 	// Ranges counts parameter ranges, without replicas.
 	Ranges int
-	// Reservations counts the jobs with NodeLimits that have chosen the node.
+	// Reservations counts the jobs that have chosen the node as one of the limited number that they may use
+	// (NodeLimits).
 	Reservations int
 }
 
@@ -139,6 +145,7 @@ func (p *Placement) Loads() map[param.NodeID]NodeLoad {
 
 // loads returns how many workers and units are on each trainer, or on their way there.
 func (p *Placement) loads() map[param.NodeID]int {
+	// A worker's home is the trainer that has it or is to get it. units.reading counts the units in progress by node.
 	loads := countByNode(p.workers.homes())
 	for node, n := range p.units.reading {
 		loads[node] += n
@@ -160,6 +167,7 @@ func (p *Placement) stepOf(x *member, saver param.NodeID) string {
 		return "opening the data"
 	}
 	for _, u := range p.units.list {
+		// A unit's Set names its rows, such as the test data. IsScan marks the units of the first reading of the files.
 		if u.node == x.Node && !u.done && u.Set.IsScan() {
 			return fmt.Sprintf("reading unit %d of the data (%s)", u.Number, u.Set)
 		}

@@ -60,13 +60,14 @@ func (t *trainingWorkflow) planOf(f FoundCheckpoint) *plan.Plan {
 	if err != nil || completed.Run.Rules > job.RunRules || !own && !t.submitted.MayComplete(completed) {
 		return nil
 	}
-	// This plan has the checkpoint's settings, but the data and the placement of the current job.
+	// Continuing returns a job with the checkpoint's settings, but the data and the placement of the current job. For
+	// makes its plan.
 	p := t.data.plan.For(t.job.Continuing(completed))
 	if p.Hash() == f.PlanHash {
 		return p
 	}
-	// Releases up to 0.2.0 hashed the data differently, so only the sizes can be compared. That check is too weak to
-	// accept an optional checkpoint, which may belong to another run.
+	// Releases up to 0.2.0 hashed the data differently, so only the numbers of parameters (Keys) and of rounds can be
+	// compared. That check is too weak to accept an Optional checkpoint, which is of another run or of a finished one.
 	if completed.Run.HasRawUnits() && !f.Optional && p.Keys == f.Keys && p.Rounds == f.Rounds {
 		return p
 	}
@@ -95,15 +96,16 @@ func (t *trainingWorkflow) keepState(earlier *plan.Plan, last FoundCheckpoint, f
 		if f.PlanHash != last.PlanHash && t.planOf(f) == nil {
 			continue
 		}
-		// The row order may have changed, so restart the epoch: continuing in its middle could miss rows.
+		// A different data hash marks a checkpoint of a release up to 0.2.0, and ReordersRows says that those may have
+		// read the rows of an epoch in another order. So the epoch restarts: continuing in its middle could miss rows.
 		if f.DataHash != earlier.Train.SHA256 && earlier.ReordersRows() {
 			f.Version -= f.Version % param.Version(earlier.PerEpoch)
 		}
 		b.complete = append(b.complete, f.Checkpoint)
 	}
 	scores := slices.Clone(last.Scores)
-	// Early stopping now uses the loss with class weights. Releases that fitted features to held-out rows stored
-	// unweighted scores, which are not comparable.
+	// WeighsStop says that early stopping now uses the loss with class weights. FitsHeldOutRows marks the rules before
+	// version 4, whose releases stored unweighted scores, which are not comparable.
 	if earlier.WeighsStop() && t.job.Run.FitsHeldOutRows() {
 		buffer.Fill(scores, Score(math.NaN())) // any later score beats NaN
 	}
@@ -113,6 +115,7 @@ func (t *trainingWorkflow) keepState(earlier *plan.Plan, last FoundCheckpoint, f
 		t.trials = trialSearch{}
 	}
 	t.stopping.restore(scores, b.newest().Version)
+	// The epochs before the checkpoint get no events in the log again.
 	t.ranges.loggedEpochs, _ = earlier.Position(param.Round(b.newest().Version))
 }
 
@@ -129,12 +132,13 @@ func (t *trainingWorkflow) keepWeights(earlier *plan.Plan, f FoundCheckpoint) {
 		from = "model.init"
 	// Up to round 2, the earlier solver of additive models may still have been receiving its starting point.
 	case p.Job.Method().HasTerms && f.Version > 2 && reflect.DeepEqual(earlier.Job.Model.Basis, p.Job.Model.Basis):
+		// Slopes has an element for each output of the model.
 		t.seed = &plan.Seed{Dir: f.Dir, Leaf: 1, Outputs: len(p.Job.Model.Basis.Slopes)}
 	// The search was repeated, and has chosen other terms. Its own fit is only a few passes from the optimum.
 	case earlier.Job.Method().HasTerms, p.Job.Method().HasTerms:
 		from = "its fit to the sample"
-	// A model that is too large for dense storage gets no seed. And if L2 is still to be chosen, weights trained on
-	// all rows would leak into the validation folds.
+	// A Wide model, which is too large for dense storage, gets no seed. And if the L2 strength is still to be chosen
+	// (Auto.L2), weights trained on all rows would leak into the validation folds.
 	case p.Wide(), t.submitted.Auto != nil && t.submitted.Auto.L2:
 		from = "scratch"
 	default:

@@ -25,12 +25,16 @@ func (m *Machine) prepareServers() {
 		return
 	}
 	if m.checkpoints.offReason == "" {
+		// In a probe, one server writes a file to the location, and the others look for it. renewProbeFile has it
+		// written again if no server finds that of an earlier coordinator. wantedServers are those that are not probed
+		// yet, within the job's limit on its nodes.
 		m.checkpoints.renewProbeFile()
 		m.checkpoints.probe(m.placement.wantedServers())
 	}
 	if m.ranges.createSent || !m.checkpoints.probesDone() {
 		return
 	}
+	// The pool is the servers that may hold ranges: they are not leaving, and have passed the probe if there is one.
 	if nodes := m.placement.serverPool(); len(nodes) > 0 { // else checkServers has the deadline
 		// These servers get the order, even if only to drop old ranges. One that was never probed has none, unless the
 		// job needs no probes, or the server had state of the job when this coordinator took over.
@@ -57,6 +61,7 @@ func (m *Machine) prepareTrainers() {
 			ask(x)
 		}
 	}
+	// These are the unasked trainers, within the job's limit on its nodes.
 	for _, x := range m.placement.wantedTrainers() {
 		ask(x)
 	}
@@ -66,6 +71,7 @@ func (m *Machine) prepareTrainers() {
 func (m *Machine) trainWhenPrepared() {
 	waits := m.members.any(func(x *member) bool { return x.trainer == asked })
 	if m.ranges.ready() && !waits && len(m.placement.trainers()) > 0 {
+		// The job asks for replicas, but has no second server for them. It trains without.
 		if m.placement.lacksServers() {
 			m.emit(Event{Kind: "checkpoint", Message: noReplicasWarning})
 		}
@@ -110,10 +116,13 @@ func (m *waitTracker) checkStart() {
 	if m.placement.upgradeHint() != "" {
 		m.lastUpgradeWait = m.now
 	}
+	// limits.Start is the wait for a job's first nodes, and limits.Trainer the wait for a replacement of its last
+	// trainer or server. m.times has when each phase began, and Scanning is the phase profiling.
 	limit := m.limits.Start
 	_, begun := m.times[Scanning]
 	// incarnation counts the job's earlier coordinators. An endless job is a stream that runs until it is stopped.
 	restarted := m.incarnation > 0
+	// Such a job, once it has run, waits for nodes without a limit.
 	if m.isEndless() && (begun || restarted) {
 		return
 	}
@@ -151,6 +160,7 @@ func (m *Machine) trainWhenRestored() {
 // startTraining enters the phase Training. If the ranges have been made anew, it tells the trainers where they are.
 func (p *jobParts) startTraining() {
 	p.enter(Training)
+	// The interval until the next checkpoint counts from now.
 	p.checkpoints.start()
 	if p.ranges.era > 0 {
 		p.ranges.route()
@@ -171,6 +181,7 @@ func (c CreateRangesResponse) apply(m *Machine, from *member) {
 	case checkpoint == nil, param.KindOf(c.Err) == param.Full: // an older checkpoint would not fit either
 		m.fail(m.errorAt(from.Node, fmt.Errorf("create the parameter ranges: %w", c.Err)))
 		return
+	// An error is transient unless it is of the data, the model or the memory, where it would recur.
 	case isTransient(c.Err) && m.reopen.retries(from.Node, c.Err):
 	case isTransient(c.Err) && m.checkpoints.retries < m.limits.Tries:
 		m.checkpoints.retries++
@@ -181,14 +192,15 @@ func (c CreateRangesResponse) apply(m *Machine, from *member) {
 			checkpoint.Version, m.errorAt(from.Node, c.Err))
 		m.checkpoints.complete = m.checkpoints.complete[:len(m.checkpoints.complete)-1]
 		m.checkpoints.retries = 0
-		// After a restart of the cluster, the list of checkpoints may be from a backup, and newer ones may exist. So
-		// the job fails rather than train from the start. A stream (required) handles the lack of checkpoints in the
-		// rollback.
+		// checkpointAtRestart is above 0 if the job had a checkpoint when the whole cluster was restarted. The list of
+		// checkpoints may then be from a backup, and newer ones may exist. So the job fails rather than train from the
+		// start. A stream (required) handles the lack of checkpoints in the rollback.
 		if m.checkpoints.newest() == nil && m.recovery.checkpointAtRestart > 0 && !m.checkpoints.required {
 			m.fail(fmt.Errorf("the cluster was restarted, and its earlier checkpoints are missing: "+
 				"parley job resume %s looks for others", m.id))
 			return
 		}
 	}
+	// The rollback begins a new era, in which prepareServers has the ranges created from the newest checkpoint left.
 	m.recovery.rollback()
 }

@@ -157,6 +157,7 @@ func (c *recovery) failOver(node param.NodeID, reason string) bool {
 	if !r.ready() || !c.promoteReplicas(node, ids, reason) {
 		return false
 	}
+	// moving is the move of a range to another server that is in progress. It ends if its range was lost.
 	if v := r.moving; v != nil && slices.Contains(ids, v.id) { // the replica has taken its place
 		r.moving = nil
 	}
@@ -171,6 +172,7 @@ func (c *recovery) promoteReplicas(node param.NodeID, ids []param.RangeID, reaso
 	if len(ids) == 0 || slices.ContainsFunc(ids, func(id param.RangeID) bool { return !r.replicas[id].ready }) {
 		return false
 	}
+	// The servers get the workers' current terms, so that the promoted ranges reject former owners too.
 	terms := buffer.Map(c.workers.all, func(w *worker) param.Term { return w.term })
 	promoted := map[param.NodeID][]param.RangeID{} // the ranges that each server takes over
 	copies := map[param.NodeID][]param.RangeID{}   // the IDs that their replicas have there
@@ -214,6 +216,7 @@ func (c *recovery) loseServer(node param.NodeID, reason string) {
 		version = last.Version
 	}
 	cause := fmt.Sprintf("parameter server %s was lost (%s)", node, reason)
+	// countRetry fails the job, and returns true, if it has rolled back to this version too often.
 	if c.countRetry(&c.rollbacks, version, "the job had to roll back to "+to, cause) {
 		return
 	}
@@ -231,9 +234,12 @@ func (c *recovery) loseServer(node param.NodeID, reason string) {
 func (c *recovery) rollback() {
 	c.extendStall(c.ranges.version() + 1)
 	c.rolledBackFrom = max(c.rolledBackFrom, c.ranges.version())
+	// restart unassigns all workers and returns their new term. newEra only marks the ranges as not created, and
+	// Machine.prepareServers then has the servers create them from the checkpoint.
 	c.ranges.newEra(c.workers.restart())
 	c.checkpoints.running = nil
 	c.units.reset()
+	// The workflow drops what it has derived from the lost parameters, such as an evaluation.
 	c.flow.rewind()
 	if c.phase != Preparing && !c.over() {
 		c.enter(Recovering)

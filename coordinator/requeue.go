@@ -38,6 +38,7 @@ func (m *Machine) Requeue(now time.Time, reason string) *Machine {
 	m.phase = Stopped // so that its background tasks have no effect
 	s.Started = time.Time{}
 	s.Times = map[Phase]time.Time{Queued: now}
+	// Resume makes the job begin with the last checkpoint at its location, and From records that one's version.
 	s.Resume = s.Resume || len(s.Checkpoints) > 0 && !m.job.IsStream() // a stream always continues
 	// Only the user's limits on the nodes stay. The job's own choice to run on a single node is made anew.
 	s.Bounds = s.Bounds.ungathered()
@@ -48,6 +49,7 @@ func (m *Machine) Requeue(now time.Time, reason string) *Machine {
 	next := Recover(m.id, m.submitted, m.hooks, m.limits, now, s, nil, nil)
 	next.events = slices.DeleteFunc(m.events, func(e Event) bool { return e.Kind == "end" })
 	next.logf("failure", "", "the job returns to the queue: %s", reason)
+	// Again tells the nodes that the job will start over, so they keep the file that probes its checkpoint location.
 	for _, x := range m.members {
 		next.send(x.Node, Order{End: &EndJobOrder{Reason: "it returns to the queue", Again: true}})
 	}

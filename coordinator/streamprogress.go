@@ -50,7 +50,8 @@ type streamCursor struct {
 	Hash string
 }
 
-// after returns the beginning of the segment that follows e, which must begin at c.
+// after returns the beginning of the segment that follows e, which must begin at c. e.Digest is the data hash of e's
+// rows.
 func (c streamCursor) after(e streamjob.Entry) streamCursor {
 	return streamCursor{
 		Segment:  c.Segment + 1,
@@ -119,12 +120,14 @@ func (p *streamProgress) add(step *streamStep, d *driftCounter) error {
 		p.Begun = 0
 		p.Entry = nil
 	}
+	// step.scored has the trainers' responses for the step's rows, and step.sum the total of their scores.
 	for _, r := range step.scored {
 		p.Values = p.Values.Plus(r.Scored.History)
 	}
 	// Older steps weigh less and less.
 	p.Values = p.Values.Decayed()
 	err := cmp.Or(d.add(&p.Open, &step.sum), addScores(&p.Total, &step.sum))
+	// The head is learned from first. These two follow the totals until it ends, and then keep their values.
 	if p.Total.Rows <= d.headRows {
 		p.HeadTerms = p.Total.Terms
 		p.HeadDropped = p.Total.Dropped
@@ -194,7 +197,9 @@ func (p *streamProgress) recent() *metric.Summary {
 	return sum.Summary
 }
 
-// withThreshold returns a copy of a summary, which may be nil, with the model's decision threshold applied.
+// withThreshold returns a copy of a summary, which may be nil, with the model's decision threshold applied. That is the
+// probability from which a binary classifier predicts the positive class (model.threshold). Metrics that count
+// predicted classes, such as accuracy, are then those of the saved model.
 func withThreshold(j *job.Job, set plan.Set, s *metric.Summary) *metric.Summary {
 	if s == nil {
 		return s
@@ -212,7 +217,9 @@ func windowMetrics(s *metric.Summary, offset float64) map[string]float64 {
 	if s == nil || s.Weight == 0 {
 		return m
 	}
-	// Excess is the weighted sum of the predictions minus the labels.
+	// Weight is the total weight of the rows, and Excess the weighted sum of the predictions minus the labels. A
+	// regression keeps the mean of its labels in Mean, and the other kinds their sum in LabelSum. Counts are numbers of
+	// events, and Amounts the targets of gamma and Tweedie models.
 	switch label := s.LabelSum / s.Weight; s.Kind {
 	case metric.Regression, metric.Quantiles:
 		m["mean_label"] = offset + s.Mean

@@ -76,6 +76,7 @@ func (r *timelineRecorder) record(p progress) {
 		return
 	}
 	at := elapsed(r.begun(), r.now)
+	// A restarted coordinator knows nothing of the time before it, so its first slice begins now.
 	if !r.ticked && r.incarnation > 0 {
 		r.from = at
 	}
@@ -128,6 +129,7 @@ const maxRecoveries = 32
 // duration.
 func (c *recovery) noteRecovery(took time.Duration) {
 	at := elapsed(c.begun(), c.now)
+	// times has when each phase began, so this leaves out a stall that is older than the training.
 	if c.phase == Training && took <= c.now.Sub(c.times[Training]) && len(c.stallPhases) < 2*maxRecoveries {
 		c.stallPhases = append(c.stallPhases, PhaseStart{Recovering, at - took}, PhaseStart{Training, at})
 	}
@@ -149,6 +151,7 @@ func (m *Machine) Timeline(now time.Time) (t Timeline) {
 	slices.SortStableFunc(t.Phases, func(a, b PhaseStart) int { return cmp.Compare(a.At, b.At) })
 	t.Slices = m.finished.slices
 	t.Lanes = m.finished.lanes
+	// Without a final timeline, the recorder has the slices. A job that is still queued has none.
 	if m.finished.status == nil && t.Slices == nil && m.phase != Queued {
 		open := m.timeline.openSlice(elapsed(m.begun(), now), m.flow.progress())
 		t.Slices = append(slices.Clone(m.timeline.slices), open)

@@ -44,6 +44,7 @@ func (r *rangeSet) emitValidations(epoch int, step *Step) {
 
 // emitValidation logs the metrics of some validation rows after an epoch, and keeps the main one for the status.
 func (r *rangeSet) emitValidation(epoch int, set plan.Set, metrics map[string]float64) {
+	// Routine marks an event that recurs throughout a job, which the status leaves out of its recent events.
 	r.emit(Event{
 		Kind:    "evaluation",
 		Code:    artifact.CodeEpoch,

@@ -62,6 +62,7 @@ func (l *Loader) sizeCache(blockBytes int64) {
 	if l.transform != nil { // a parsed nonzero can be larger than the text of its cell
 		dataBytes = max(dataBytes, l.manifest.Rows*int64(l.transform.Features())*nonzeroBytes)
 	}
+	// HasHolders says that trainers get rows from each other, instead of each decoding all that it reads.
 	l.distributed = l.manifest.HasHolders() && l.options.Trainers != nil && l.options.Trainers() > 1
 	// A trainer parses about the share of one holder. If that is over twice the limit, most loads would miss.
 	l.bypassCache = dataBytes/int64(max(1, len(holders))) > 2*max(0, limit)
@@ -70,8 +71,9 @@ func (l *Loader) sizeCache(blockBytes int64) {
 	}
 	l.memoryCache = rowcache.New(limit)
 	l.shardsPerBlock = l.shardsOfBlock(dataBytes, blockBytes)
-	// For a single pass, typed rows are converted faster than they are cached. Tiny shards are the exception, since
-	// reading a shard reads the whole typed blocks, of format.BlockRows rows, that it overlaps.
+	// ReadOnce says that training reads each row only once. Typed rows are then converted faster than they are cached.
+	// Tiny shards are the exception, since reading a shard reads the whole typed blocks, of format.BlockRows rows, that
+	// it overlaps.
 	if l.source.ReadOnce && l.schema.format == format.Typed && plan.ShardRows(l.manifest.Rows) >= format.BlockRows/2 {
 		l.diskCache = nil
 		l.bypassCache = true
@@ -92,7 +94,8 @@ func (l *Loader) computeContentKey() string {
 	m := l.manifest
 	// The names and the order of the fields are part of the key. Generation is the version of the caches' contents.
 	// Hashed is the number of columns that feature ids are hashed to, and ZeroBased says that these ids count from 0.
-	// Unpacked is the format to which binary files are decoded, and Weighted says that its rows have weights.
+	// Unpacked is the format to which binary files are decoded, and Weighted says that its rows have weights. Bare says
+	// that rows need no labels, as in prediction, and Transform is the hash of the transform's JSON.
 	return panics.Must(cachekey.Of(struct {
 		Generation int
 		Data       string
@@ -136,6 +139,7 @@ type layoutKey struct {
 // layoutKeys returns the layoutKey of each file, or nil if the data hash suffices.
 func (s *Schema) layoutKeys(m *plan.Manifest) (all []layoutKey) {
 	matters := func(l *fileLayout) bool { return l.order != nil || len(l.Unpacked.Zones) > 0 }
+	// keyColumns counts the partition keys, which are columns whose values come from a file's path.
 	if s.keyColumns == 0 && !slices.ContainsFunc(s.layouts, matters) {
 		return nil
 	}

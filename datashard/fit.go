@@ -98,7 +98,7 @@ func (f *Fitter) fitEncoded(ctx context.Context, units []int, limit int64,
 	detach bool) (encoded []byte, bad []plan.BadRow, err error) {
 	var keep func([]byte)
 	if f.cacheKey != "" {
-		// These types always marshal.
+		// PartitionLayout is the version of an encoding within the statistics. These types always marshal.
 		key, _ := cachekey.Of([]any{f.cacheKey, units, limit, detach, fitting.PartitionLayout})
 		// On a miss, keep is the function that stores the result. The key follows from the rows' hash, so no
 		// modification time is needed.
@@ -167,12 +167,15 @@ func (f *Fitter) addUnit(ctx context.Context, part *datastats.UnitStats, unit pl
 	if len(shards) == 0 {
 		return nil
 	}
+	// batchOrigin tells the fit where the rows are in their files, for its messages.
 	add := func(r *rowParser, run rowRun) { part.Fit.Add(&r.table, r.batchOrigin(run)) }
 	var folds *foldFit
 	if f.loader.manifest.Folds != nil {
 		folds = f.newFoldFit(unit, part)
 		add = folds.add
 	}
+	// step is the number of shards in a cache block (see fitBlock), so each chunk of a sparse format is one such block.
+	// The rows of Parquet and Arrow files are read a whole unit at a time.
 	step := f.loader.shardsPerRead(len(shards))
 	before := len(part.Bad)
 	for some := range slices.Chunk(shards, step) {
@@ -204,6 +207,8 @@ func (f *Fitter) addUnit(ctx context.Context, part *datastats.UnitStats, unit pl
 // parses and caches together.
 func (f *Fitter) fitBlock(ctx context.Context, n int, fit *fitting.Fit) ([]plan.BadRow, error) {
 	block, bad, err := f.loader.parseBlock(ctx, f.loader.blockShards(n), fit, new(batch.CSR))
+	// NeedsFit says that the features depend on the statistics, so that rows parsed now are not the final ones.
+	// distributed says that several trainers share the rows. keepBlock writes the block to the disk cache.
 	if err == nil && !f.loader.schema.plan.NeedsFit() && !f.loader.distributed {
 		f.loader.memoryCache.Put(n, block)
 		rows := buffer.Map(bad, func(b plan.BadRow) int64 { return b.Row })

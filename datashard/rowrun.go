@@ -111,6 +111,7 @@ func (r *rowRun) place(line int64) (string, int64) {
 
 // typedLine returns a row of a run of typed rows as a line of csv, for messages.
 func (r *rowRun) typedLine(row int) []byte {
+	// Cells is the number of columns that the block stores.
 	columns := table.FirstColumns(r.layout.Cells)
 	var b table.Batch
 	if b.ReadBlock(r.data, columns, int(r.skip)+row, int(r.skip)+row+1) != nil {

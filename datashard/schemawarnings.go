@@ -75,6 +75,8 @@ func (s *Schema) typedColumnWarnings() (all []param.Warning) {
 				table.Quote(name), name))
 		}
 	}
+	// Unpacked.Schema names all columns of the file with the most, including those whose types Parley cannot read
+	// (IsUnread). Selects is false for a column that the reader has not asked for.
 	for _, name := range widestOf(s.distinct).Unpacked.Schema {
 		if kind := cell.Reading(s.kinds[name]); kind.IsUnread() && s.policy.Selects(name) && s.plan.WouldUse(name) {
 			all = append(all, param.Warningf("field_not_read", "%s: column %s is left out: %s", s.source.Path,
@@ -88,10 +90,12 @@ func (s *Schema) typedColumnWarnings() (all []param.Warning) {
 // "[0.1, 0.2]". Lengths has the vectors whose elements could be columns, and Widths those that are so long that they
 // can only be read as sparse rows.
 func (s *Schema) textVectorWarnings() (all []param.Warning) {
-	// The first file with rows says which columns of text seem to hold vectors.
+	// The first file with rows says which columns of text seem to hold vectors. A Blank file is empty, and one with
+	// NoRows has only a header.
 	hasRows := func(l *fileLayout) bool { return !l.Blank && !l.NoRows }
 	measured := s.layouts[max(0, slices.IndexFunc(s.layouts, hasRows))]
 	for _, name := range s.names {
+		// A column that the job Mentions by name is read as its user has chosen, and needs no warning.
 		if measured.Lengths[name] > 0 && s.plan.WouldUse(name) && !s.source.Spec.Mentions(name) {
 			all = append(all, param.Warningf("unread_notation", "%s: column %s has vectors, but is read as text: "+
 				"data.read.%s=number makes features of their elements", s.source.Path, table.Quote(name), name))
@@ -128,6 +132,7 @@ func (s *Schema) absentColumnWarnings() (all []param.Warning) {
 				names = append(names, s.names[k])
 			}
 		}
+		// A column that the file has (l.columns), but that is not read from it, does not count as lacking.
 		names = columnuse.Without(columnuse.Without(names, l.columns()), told)
 		if len(names) > 0 && !s.source.Spec.Stream {
 			told = append(told, names...)
@@ -139,7 +144,7 @@ func (s *Schema) absentColumnWarnings() (all []param.Warning) {
 	return all
 }
 
-// doubtWarnings returns the HeaderWarning of the first file that has one.
+// doubtWarnings returns the HeaderWarning of the first file that has one. Its text is the header's Doubt.
 func (s *Schema) doubtWarnings() []param.Warning {
 	for _, l := range s.distinct {
 		if l.Doubt != "" {
@@ -165,12 +170,15 @@ func (s *Schema) Unlike(t *feature.Transform) (added, lacking []string) {
 		if l.Blank || i > 0 && l == s.layouts[i-1] {
 			continue
 		}
+		// Fields are the fields at the beginning of a jsonl file. A column that is in the head's Kinds, but not among
+		// its Names, was there but was not read, and so is not new.
 		for _, name := range slices.Concat(l.Names, l.Fields) {
 			_, unread := like.Kinds[name]
 			if spec.Automatic() && name != "" && !known.Has(name) && !unread && !s.policy.Ignores(name) {
 				added = append(added, name)
 			}
 		}
+		// keyNames are the partition keys, columns whose values come from the file's path.
 		own := table.NewIndex(slices.Concat(l.Names, s.listing.keyNames))
 		for _, in := range inputs {
 			if s.format.Name != "jsonl" && !own.Has(in.Name) && spec.Read[in.Name] == cell.Undecided {

@@ -73,8 +73,9 @@ func (r *Range) applyAsync(p *Push) (advanced bool) {
 	a := r.async
 	workers := int64(r.spec.Workers)
 	a.windowRows += p.Rows
-	// Turn is the position in the run, in rounds, on which a local rule's rate decays. Steps is the mean rows of a
-	// worker in the window so far, which scales a local rule's penalty.
+	// Number counts the updates before this one, as for adam's bias correction. Turn is the position in the run, in
+	// rounds, on which a local rule's rate decays. Steps is the mean rows of a worker in the window so far, which
+	// scales a local rule's penalty.
 	round := optim.RoundInfo{
 		Number: r.applied,
 		Turn:   r.applied / workers,
@@ -84,6 +85,7 @@ func (r *Range) applyAsync(p *Push) (advanced bool) {
 	if !r.spec.rule().Local() {
 		round.Rows *= workers
 	}
+	// The last contribution of a window brings the penalty.
 	last := (r.applied+1)%workers == 0
 	a.parameters.apply(p, round, uint32(r.applied/workers), last)
 	p.Release()

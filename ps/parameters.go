@@ -45,7 +45,7 @@ type roundParameters interface {
 	// readPrevious is like read, for the previous version.
 	readPrevious(dst []float32, offsets []uint32)
 	// sum returns a copy of the sum so far. Its Values have spare capacity for one number per column, since the update
-	// for a replica appends the counts.
+	// for a replica appends the counts: how many workers have touched each column, by which some rules divide.
 	sum() PartialSum
 	// undo returns a copy of the undo record.
 	undo() *UndoRecord
@@ -62,15 +62,18 @@ func newRoundParameters(spec Spec) roundParameters {
 	rule := spec.rule()
 	if !rule.Lazy() || spec.Dense {
 		t := newDenseParameters(spec.layout(), rule)
+		// The factors multiply the L1 and L2 strengths for each key. draw sets slot 0 to the initial weights.
 		t.factors = spec.factors().all()
 		spec.draw(t.state[:t.n], 0)
 		return t
 	}
 	t := newSparseParameters(spec.layout(), newRowStore(spec, rule.Slots()), rule)
-	// The contributions of few workers are all kept until the round ends, since a partial sum would take more memory.
+	// The store keeps contributions as they came, and adds them up early only if they have more than pendingLimit keys.
+	// With few workers it never does, since a partial sum would take more memory than they do.
 	if spec.Workers <= FewWorkers {
 		t.pendingLimit = math.MaxInt
 	}
+	// If the job asks for it, the tracker keeps rare columns out of the store, and expires those no longer updated.
 	t.admission = newAdmissionTracker(spec)
 	t.factors = spec.factors()
 	return t

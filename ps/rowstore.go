@@ -40,6 +40,7 @@ func (s Spec) flat() bool { return s.Span.Len() <= flatKeys && !s.Wide }
 // slabStore, which uses a keyStore as its index.
 func newRowStore(spec Spec, slots int) rowStore {
 	l := spec.layout()
+	// draw sets the initial weights of the keys from an offset on. It stays nil if they are all 0.
 	var draw func(weights []float32, offset uint32)
 	if spec.Initial != nil {
 		draw = spec.draw
@@ -60,6 +61,8 @@ func loadSparse(store rowStore, s *Snapshot, l columnLayout, slots int, draw fun
 		store.write(s.Offsets, s.State)
 		return
 	}
+	// The columns are handled readKeys at a time, which is few enough to stay in the processor's cache. l.n is the
+	// number of keys in the range, and so the distance between two slots of a key.
 	var offsets []uint32
 	var rows []float32
 	initial := make([]float32, readKeys*l.width)

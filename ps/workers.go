@@ -5,6 +5,9 @@ import "parley/internal/param"
 // workerTable is what a Range knows of each worker apart from its contributions: its term, and its pulls that wait for
 // a version. It implements fencing. A worker's term rises whenever the worker moves to another trainer, and from then
 // on the range rejects the requests of its former trainer, including the pulls that it has held.
+//
+// Range.CheckNoRequests reads contacted after a move: a range that has served a worker before its replica was ready may
+// have acknowledged something that the replica lacks.
 type workerTable struct {
 	rangeID   param.RangeID // the range that errors name
 	terms     []param.Term  // by worker, the highest term that the range has seen
@@ -58,7 +61,8 @@ func (t *workerTable) fence(w param.Worker, term param.Term) (refused []PullResp
 }
 
 // hold keeps a pull until Range.releasePulls responds to it. If the worker then has more than maxHeld, hold drops the
-// oldest, and returns a Superseded response for it.
+// oldest, and returns a Superseded response for it. That tells the driver to forget the ticket without sending
+// anything.
 func (t *workerTable) hold(p Pull, ticket PullTicket) (answers []PullResponse) {
 	held := append(t.held[p.Worker], heldPull{ticket: ticket, pull: p})
 	if len(held) > maxHeld {

@@ -59,6 +59,7 @@ func (e *evaluator) evaluateRecordedFit(ctx context.Context, units []plan.Unit) 
 		if u.Number != 0 {
 			return nil
 		}
+		// Given no columns, readValues fetches just the tail from the servers.
 		tail, err := e.reader.readValues(ctx, nil)
 		if err == nil {
 			recorder.CreditFit(tail, sum)

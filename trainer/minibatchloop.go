@@ -42,6 +42,8 @@ type minibatchLoop struct {
 // worker first waits until all its pushes are acknowledged.
 func (s *minibatchLoop) runRounds(ctx context.Context) (released bool, err error) {
 	for s.worker.Round() < s.until {
+		// The coordinator releases a worker to move it, to pause it, or to end its training early. Settled says that
+		// all its pushes are acknowledged.
 		if s.assignment.leaves(s.worker.Round()) {
 			return true, s.await(ctx, s.worker.Settled)
 		}
@@ -88,6 +90,7 @@ func (s *minibatchLoop) awaitBlock(ctx context.Context) error {
 // runRound pulls the parameters of a block, learns from it and pushes the contribution. It pushes nothing and returns
 // stopped if the parameters say that training has ended.
 func (s *minibatchLoop) runRound(ctx context.Context, block *batch.Block) (stopped bool, err error) {
+	// User is set for a user's own model, whose gradient child processes compute.
 	if model := s.host.config.User; model != nil {
 		return false, s.userRound(ctx, model, block)
 	}
@@ -96,6 +99,7 @@ func (s *minibatchLoop) runRound(ctx context.Context, block *batch.Block) (stopp
 		return s.packedRound(ctx, block, columns)
 	}
 	keys := columns.keyCount()
+	// admitBatch fails if the batch does not fit in memory, and adapts the number of blocks that the host lends.
 	if err := s.host.admitBatch(s.host.memory.batchBytes(int64(keys), block.Rows()), keys); err != nil {
 		return false, err
 	}
@@ -111,6 +115,8 @@ func (s *minibatchLoop) runRound(ctx context.Context, block *batch.Block) (stopp
 	}
 	scaling := s.host.config.Plan.Scaling
 	slots := s.host.config.Pulled
+	// In a stream job the servers keep a moving average beside each weight. OwnState converts the pulled slots to those
+	// of the optimizer alone.
 	if own := s.host.config.OwnState; own != nil {
 		state, slots = own(state)
 	}
@@ -121,11 +127,13 @@ func (s *minibatchLoop) runRound(ctx context.Context, block *batch.Block) (stopp
 	block.Bounds = s.host.boundsOf(block)
 	var change []float32
 	var loss float64
+	// Slow only lets experiments simulate a slow trainer. compute marks the host as computing, so that a long
+	// computation is not taken for a stall.
 	s.host.config.Slow(func() {
 		s.host.compute(func() { change, loss = s.host.config.Model.(Learner).Learn(block, state) })
 	})
 	s.assignment.ticks.Add(1)
-	// Workers clip their gradients, unless the server clips the sum.
+	// With optimizer.clip_norm, workers clip their gradients, unless a single range has the whole sum and clips that.
 	if p := s.host.config.Plan; !p.Layers.ClipsSums(p.Job) {
 		Clip(change, block.Rows(), p.Job.Optimizer.ClipNorm)
 	}
@@ -166,6 +174,7 @@ func (s *minibatchLoop) packedRound(ctx context.Context, block *batch.Block,
 		})
 	})
 	s.assignment.ticks.Add(1)
+	// The model returns no parts if the responses say that training has stopped.
 	if parts != nil {
 		s.push(ctx, s.worker.pushParts(parts, memory, int64(block.Rows()), loss))
 	}
@@ -264,6 +273,7 @@ func (s *minibatchLoop) handleReply(r exchange.Reply) error {
 			return err
 		}
 		s.worker.Pulled(r.Request.Range, r.Request.Round, r.Values)
+		// Pulled has copied the values, so Done may free their memory.
 		if r.Done != nil {
 			r.Done()
 		}

@@ -96,6 +96,7 @@ func (w *Worker) Pulled(id param.RangeID, round param.Round, values []float32) {
 	if p == nil || p.Round != round {
 		return
 	}
+	// The range has m of the round's keys, which begin at lo within each slot of the state.
 	lo := w.partition.starts[id]
 	m := w.partition.starts[id+1] - lo
 	if len(values) < m*w.pulled {
@@ -142,6 +143,7 @@ func (w *Worker) Push(change []float32, rows int64, loss float64) []*exchange.Re
 // The owner need not wait for Settled first. A range gets its requests in order, so only the last push to it is
 // tracked. If an earlier one is still unacknowledged, its memory is left to the garbage collector.
 func (w *Worker) pushParts(parts [][]float32, memory []float32, rows int64, loss float64) []*exchange.Request {
+	// refs counts the users of memory, at first one for each range, and frees it when the last has released it.
 	var refs *exchange.Refs
 	if pool := w.buffers; pool != nil {
 		refs = exchange.NewRefs(len(w.pushes), func() { pool.Put(memory) })
@@ -171,7 +173,9 @@ func (w *Worker) Pushed(id param.RangeID, round param.Round) {
 	}
 }
 
-// waitPhase returns the phase to which the current wait is accounted.
+// waitPhase returns the activity under which the current wait is timed. Until the last push is acknowledged, that is
+// pushing. Until the first range responds to the pull, the worker is taken to be waiting for the version to exist, and
+// after that to be pulling it.
 func (w *Worker) waitPhase() timePhase {
 	switch {
 	case !w.Settled():

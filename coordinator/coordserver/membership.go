@@ -78,11 +78,13 @@ func (ms *membership) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc
 	if err := ms.lead.check(); err != nil {
 		return nil, err
 	}
+	// The node must be compatible with the builds of the coordinator and of all other members.
 	others := ms.nodes.builds(protocol.Own(ms.config.Node, ms.config.Version), x.build.Node)
 	if err := protocol.Check(x.build, others...); err != nil {
 		ms.config.Logger.Warn("rejected a node", "error", err)
 		return nil, err
 	}
+	// The welcome's Pieces tells the node that it may send a large message in several parts.
 	x.out = rpc.NewQueue[*parleyv1.CoordinatorMessage]()
 	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Welcome{Welcome: &parleyv1.Welcome{
 		Node: string(ms.config.Node), Version: ms.config.Version, Protocol: protocol.Version, Pieces: true}}})

@@ -92,6 +92,7 @@ func (s *Server) recoverJobsLocked(jobs []recoveredJob) {
 		}
 		r.committed = committedState{events: len(r.events), over: r.over && r.err == nil}
 		if r.err != nil {
+			// This fails the job, and has its directory moved away, so that its state can still be examined.
 			s.driver.setAsideLocked(r.jobRecord, r.err)
 		}
 		if d := r.delivery; d != nil && !d.Client && r.over {
@@ -99,6 +100,7 @@ func (s *Server) recoverJobsLocked(jobs []recoveredJob) {
 			d.waitUntil = s.nowLocked().Add(s.config.Limits.Takeover)
 		}
 		s.addLocked(r.jobRecord)
+		// noteEndLocked lists an ended job for being archived later.
 		if r.over && !r.archived {
 			s.driver.noteEndLocked(r.jobRecord)
 		}
@@ -132,6 +134,8 @@ func (st *jobStore) loadJob(dir string, r *jobRecord) (resume func(time.Time), e
 		if r.ended.IsZero() { // versions up to 0.1.0 have not written it down
 			r.ended = time.Now()
 		}
+		// The machine of an ended job only reports its status. The summary and the score are copies from the outcome,
+		// which state.json keeps because the report is slow to parse.
 		r.machine = coordinator.Ended(stored.ID, j, st.config.Limits, stored.State)
 		r.summary = stored.Summary
 		if !stored.State.Phase.IsEnd() { // the state is older than the outcome
@@ -163,6 +167,7 @@ func (st *jobStore) loadJob(dir string, r *jobRecord) (resume func(time.Time), e
 	return func(now time.Time) {
 		r.machine = coordinator.Recover(stored.ID, j, r.hooks, st.config.Limits, now, stored.State, train, test)
 		r.written.manifests = r.machine.Manifest() != nil
+		// The machine has not taken the stored manifests, so the job will make new ones.
 		if !r.written.manifests {
 			r.manifests = [2][]byte{}
 		}
@@ -170,8 +175,9 @@ func (st *jobStore) loadJob(dir string, r *jobRecord) (resume func(time.Time), e
 	}, nil
 }
 
-// loadState reads state.json, and sets the record's identity, job, delivery and sharing state from it. If the job file
-// was lost before, the record keeps its placeholder.
+// loadState reads state.json, and sets the record's identity, job, delivery and sharing state from it. The sharing
+// state is what the job has learned from sharing nodes with others, such as that it must run alone. If the job file was
+// lost before, the record keeps its placeholder.
 func (r *jobRecord) loadState(dir string) (stored jobStateFile, err error) {
 	text, err := os.ReadFile(filepath.Join(dir, stateFile))
 	if err == nil {

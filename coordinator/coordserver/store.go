@@ -35,6 +35,10 @@ const (
 
 // jobStateFile is the content of state.json. Its fields are those of a jobRecord. Their names are the keys of the file,
 // which later releases must be able to read.
+//
+// A job that reads a table with versions, such as Delta Lake, is changed to name the version that its scan has found.
+// Unpinned is the digest from before that change, by which a repeated submission is still recognized. Sharing is what
+// the job has learned from sharing nodes with others, such as that it must run alone.
 type jobStateFile struct {
 	ID        param.JobID                 // the same as the name of the directory
 	Run       string                      `json:",omitempty"` // the client's run ID
@@ -97,6 +101,7 @@ func (st *jobStore) wake() {
 // withReplicas is set. That is so in a Raft group, where the orders that change replicas wait for the write (see
 // mustPersistFirstLocked). Otherwise the stored list could be stale.
 func (r *jobRecord) nextWrite(withReplicas bool) (p pendingWrite, changed bool) {
+	// The delivery's result is the only thing that can still change once the outcome is written.
 	delivered := r.delivery.result()
 	if r.written.outcome && delivered == r.written.delivered && !r.written.failed {
 		return p, false // it is over, and all is written
@@ -130,6 +135,7 @@ func (r *jobRecord) nextWrite(withReplicas bool) (p pendingWrite, changed bool) 
 		p.state = state
 		r.written.state = state
 	}
+	// r.manifests has the packed manifests of the training data and of the test data, in this order.
 	if !r.written.manifests && r.machine.Manifest() != nil && r.manifests[0] != nil {
 		p.train = r.manifests[0]
 		p.test = r.manifests[1]

@@ -64,8 +64,9 @@ var distanceBuffers = sync.Pool{New: func() any { return new([]float32) }}
 // weights back into distances. If the rule is lazy, an untouched key gets its old distance back, without rounding
 // errors.
 //
-// The server calls it once a round, to compute the state dst from src. touched[i] is the number of workers that
-// touched key i. round.Rows are the rows of this round, and round.Seen those of all rounds so far.
+// The server calls it once a round, to compute the state dst from src. touched[i] is the number of workers that touched
+// key i. round.Rows are the rows of this round, and round.Seen those of all rounds so far. change is the sum of the
+// workers' pushes, and the first penalized keys are regularized.
 func (r endless) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	n := len(touched)
 	rows := float32(round.Rows)
@@ -80,6 +81,7 @@ func (r endless) Combine(dst, src, change []float32, touched []uint32, round Rou
 	linalg.AddTo(own[:n], averages)
 	r.Rule.Combine(own, own, change, touched, round, penalized)
 	lazy := r.Lazy()
+	// kept is the factor by which this round decays an accumulator.
 	kept := 1 - min(rows/accumulatedRows, 0.5)
 	var initial float32
 	if r.warm {

@@ -30,6 +30,7 @@ type Server struct {
 	// lastTicket is the ps.PullTicket of the latest pull.
 	lastTicket atomic.Uint64
 	// hasFullBatch says that the server has had a full-batch range, where a small request can start a long computation.
+	// exchange.go then no longer treats a message with several small requests as quick to serve.
 	hasFullBatch atomic.Bool
 
 	// LimitMemory sets these.
@@ -164,6 +165,7 @@ func newHostedRange(job param.JobID, era int, r *ps.Range) *hostedRange {
 	}
 	h.mu.core = r
 	h.mu.waiting = map[ps.PullTicket]responseTarget{}
+	// These set h.bytes, h.pendingKeyBytes and h.progress from the range.
 	h.accountLocked()
 	h.publishProgressLocked()
 	return h
@@ -183,6 +185,7 @@ func (s *Server) Drop(job param.JobID, reason string) {
 		h.retire(param.Errorf(param.NotOwner, "job %s is over: %s", job, reason))
 		bytes += h.bytes.Load()
 	}
+	// An idle server would collect no garbage for minutes, so this schedules a collection if the ranges were large.
 	reclaimSoon(bytes)
 }
 
@@ -314,6 +317,7 @@ func (s *Server) Holdings() map[param.JobID]JobRanges {
 
 // authorizedRange returns the range that a request names, after checking the job's token, which is part of name.
 func (s *Server) authorizedRange(name param.JobID, id param.RangeID) (*hostedRange, error) {
+	// A request names a protected job as ID/TOKEN.
 	job, pass := name.Cut()
 	authorized := s.pass(job) == pass
 	h, err := s.findRange(job, id)
@@ -336,6 +340,7 @@ func (s *Server) findRangeLocked(job param.JobID, id param.RangeID) (*hostedRang
 		return nil, s.unknownJobError(job)
 	case ranges[id] != nil:
 		return ranges[id], nil
+	// The job's ranges were dropped for lack of memory, which has left it an empty table.
 	case s.mu.evicted[job] != nil:
 		return nil, s.mu.evicted[job]
 	}

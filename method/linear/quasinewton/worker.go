@@ -56,6 +56,8 @@ func (m *Method) Worker(h *trainer.Host) trainer.FullBatch {
 
 // Keys implements trainer.FullBatch. Only a pass pulls and pushes parameters.
 func (w *workers) Keys(round param.Round) *trainer.ColumnPartition {
+	// An epoch has rounds rounds, of which roundPass is the first. Partition returns the keys that this trainer's rows
+	// use, or none outside a pass.
 	w.inPass = round%rounds == roundPass
 	return w.Partition(w.inPass)
 }
@@ -89,6 +91,8 @@ func (w *workers) readMessages(attachment func(param.RangeID) []float32) error {
 		}
 		if id == 0 {
 			w.task = s.task
+			// terms is the number of sums. The tree adds their parts in a fixed order, so that the totals have the same
+			// bits however the parameters are divided among ranges.
 			tree = linalg.NewTreeSum(s.terms)
 			entries = make([]float64, len(s.entries))
 		}
@@ -97,6 +101,7 @@ func (w *workers) readMessages(attachment func(param.RangeID) []float32) error {
 		}
 		linalg.AddScaled(entries, s.entries, 1)
 		if id == 0 && len(s.gram) > 0 {
+			// Each element of the matrix is a float64, and takes two float32 words.
 			w.gram = slices.Grow(w.gram, 2*packedGramSize(len(w.method.Head)))
 		}
 		w.gram = append(w.gram, s.gram...)
@@ -113,6 +118,8 @@ func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error
 		c.Parts[last] = append(c.Parts[last], w.gram...)
 		return c, nil
 	}
+	// Begin picks out the weights of the columns that this worker's rows use (own.State). Those rows number their
+	// columns anew, and own.Places finds a column's new number.
 	own := w.Begin(a, w.weights)
 	p := w.newPass(a.Worker(), own.State, own.Places)
 	if err := own.EachBlock(p.add); err != nil {

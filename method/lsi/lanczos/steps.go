@@ -24,10 +24,10 @@ import (
 //     the n eigenvalues.
 //   - A column of V is empty, or all zeros, if its product depended on the others. illConditioned says that phase 1 has
 //     left W far from orthonormal.
-//   - X has a Ritz vector for each topic. In stageMeasure, W is AᵀA·X, and t.near counts its finished columns. t.m is
-//     then Topics if worker 0 examines the products of all pairs of columns, and otherwise 0.
-//   - A cycle is an iteration and its measurement. A later cycle is precise, and its V begins with the vectors that
-//     have converged, which are locked: they no longer change.
+//   - The range's rows of V are in t.basis, those of W in t.work, and those of X, which has a Ritz vector for each
+//     topic, in t.vectors.
+//   - A cycle is an iteration and its measurement. The V of a later cycle begins with the vectors that have converged,
+//     which are locked: they no longer change.
 
 // leafScratch is the working memory with which one goroutine processes a leaf: a group of leafRows consecutive rows of
 // the range's matrices, which is the unit of both parallel work and summation.
@@ -91,8 +91,9 @@ func (t *rangeState) eachLeaf(f func(s *leafScratch, lo, hi int)) {
 }
 
 // applyDecision is the step of phase 2 of the iteration. Worker 0 has pushed H', S' and the panel's columns of T, and
-// for restart and finish a ritzPairs.combination. With finish, the Ritz vectors X replace the basis. Otherwise (W -
-// V·H')·S' becomes the next block of V, and so the next panel.
+// for the actions restart and finish a ritzPairs.combination. With finish, the iteration is over, and the Ritz vectors
+// X replace the basis. Otherwise (W - V·H')·S' becomes the next block of V, and so the next panel. With restart, the
+// basis is first shrunk to make room for it.
 func (t *rangeState) applyDecision() {
 	b := t.method.Block
 	m := t.m
@@ -102,6 +103,8 @@ func (t *rangeState) applyDecision() {
 	s := rest[m*b : (m+b)*b]
 	columns := rest[(m+b)*b : (2*m+b)*b]
 	rest = rest[(2*m+b)*b:]
+	// V has room for capacity() columns, which is also the row stride of T. That is the method's Basis plus extra,
+	// which worker 0 raises from 0 if convergence is slow. enlarge then moves V and T to larger memory.
 	t.enlarge(t.decision.extra)
 	if t.isFirst {
 		t.method.extendT(t.solverState.t, t.capacity(), m, columns)
@@ -125,6 +128,7 @@ func (t *rangeState) applyDecision() {
 	} else {
 		t.subtract(h, s)
 	}
+	// empty has a flag for each column of the panel. A zero on the diagonal of S' marks an empty one of the next.
 	empty := t.solverState.empty
 	if action == restart {
 		t.restart(rest)
@@ -137,7 +141,8 @@ func (t *rangeState) applyDecision() {
 	}
 	t.m += b
 	// The next product is nearly orthogonal to all but the last two blocks, unless something has broken the Lanczos
-	// recurrence. Then phase 1 must project out all of V.
+	// recurrence. Then phase 1 must project out all of V. It always does so in the cycles after the first, which
+	// t.precise marks because their workers push float64.
 	t.near = min(t.m, 2*b)
 	if action == restart || t.precise || t.illConditioned || slices.Contains(empty, true) {
 		t.near = t.m
@@ -188,6 +193,8 @@ func (t *rangeState) combine(y []float64, n int, put func(lo, hi, column int, pa
 // restart replaces the basis by the Ritz vectors, and T by their eigenvalues. rest is a ritzPairs.combination. Keeping
 // many vectors is what makes the restart thick: it frees columns of the basis, and loses little of the progress.
 func (t *rangeState) restart(rest []float64) {
+	// n is the number of vectors that are kept, in whole blocks: about the topics and a quarter to a half of the other
+	// columns. t.position has the sizes of the basis, such as t.m and t.extra.
 	n := t.method.restartSize(t.position)
 	b := t.method.Block
 	t.combine(rest, n, func(lo, hi, column int, part []float32) { copy(t.block(column/b, lo, hi), part) })
@@ -205,9 +212,19 @@ func (t *rangeState) setEigenvalues(values []float64) {
 	}
 }
 
-// measure handles phases 1 and 2 of stageMeasure. In phase 1 it stores the singular values and residuals of X, and
-// normalizes its signs. In phase 2 it ends the method, or improves X. The improved X is measured again, or with the
-// action relock begins another cycle.
+// measure handles phases 1 and 2 of stageMeasure, in which W is AᵀA·X and so shows how close X is to eigenvectors. Two
+// fields change their meaning in this stage: t.near counts the columns of W that passes have computed, and t.m is
+// Topics while X is examined, and otherwise 0. convergence.go has worker 0's criteria in full.
+//
+// In phase 1, worker 0 pushes the sums of x², x·w, w² and x³ for each column x of X and w of W. They give the singular
+// values and residuals, and the signs that make each sum of cubes positive. The action is accept if all residuals meet
+// the tolerance, or if the iteration has run out of passes. Otherwise it is examine: the ranges then sum XᵀX, XᵀW and
+// WᵀW, from which worker 0 finds the best vectors that X and W can give.
+//
+// In phase 2, the method ends if X was not examined, or if worker 0 accepts it because it is good enough or cannot be
+// improved. Otherwise worker 0 pushes the two k×k matrices for improve, and the k eigenvalues. With the action refine,
+// the improved X is measured again. With relock, some topics have yet to be found, so another cycle begins, in which
+// the first decision.locked columns are locked.
 func (t *rangeState) measure() {
 	switch k := t.method.Topics; {
 	case t.phase() == 1:
@@ -235,7 +252,9 @@ func (t *rangeState) measure() {
 	}
 }
 
-// improve replaces X by X·ofX + W·ofW.
+// improve replaces X by X·ofX + W·ofW. Worker 0 has chosen these k×k matrices (subspace.improvement) so that they
+// rotate X to the Ritz vectors within its span, give the converged ones a step of the power method, and orthonormalize
+// the result. That step needs AᵀA·X, which is W, and shrinks the errors along much smaller eigenvectors.
 func (t *rangeState) improve(ofX, ofW []float64) {
 	k := t.method.Topics
 	t.eachLeaf(func(s *leafScratch, lo, hi int) {
