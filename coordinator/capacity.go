@@ -36,6 +36,7 @@ func (c capacity) time(units int) float64 {
 
 // capacityOf returns the capacity of a member, or one core of speed 1 for any other node.
 func (ms memberList) capacityOf(node param.NodeID) capacity {
+	// Cores is 0 if the node has not reported it, and speed if the job has not measured it.
 	if x := ms.find(node); x != nil {
 		return capacity{cores: cmp.Or(x.Cores, 1), speed: cmp.Or(x.speed, 1)}
 	}
@@ -100,6 +101,7 @@ func assignGreedily(nodes []capacity, units, grain int) []int {
 	shares := make([]int, len(nodes))
 	if areEqual(nodes) { // the usual case needs no search
 		for i := range shares {
+			// The grains are divided evenly, and the first nodes get those that are left over.
 			shares[i] = (units/grain + len(nodes) - 1 - i) / len(nodes) * grain
 		}
 		return shares

@@ -95,6 +95,7 @@ func checkData(hooks kind.Hooks, p *plan.Plan, test *plan.Manifest) error {
 	if err := checkLabels(p, test); err != nil {
 		return err
 	}
+	// This fails if the job gives a weight to a class that the data does not have.
 	if _, err := p.GivenClassWeights(); err != nil {
 		return param.Errorf(param.Invalid, "%w: name only its classes, of which there are %s",
 			err, train.DescribeLabels())
@@ -150,7 +151,9 @@ func checkSize(hooks kind.Hooks, p *plan.Plan) error {
 		return param.Errorf(param.Invalid, "%s: model.%ss %d of %d columns would be %d parameters, "+
 			"but the limit is %d: use fewer columns (data.hash.bits, data.text.max_terms)",
 			p.Train.Files[0].Path, m.About().Component, m.Topics, columns, p.Bias(), mostDense)
-	// A wide model is too large for dense storage, so a round must not touch all of its parameters.
+	// A wide model is too large for dense storage, so a round must not touch all of its parameters. With ssp or asp, L2
+	// regularization would do so. Synchronous rounds (bsp) can defer it for untouched parameters, and ftrl and the
+	// full-batch methods do not apply it that way.
 	case p.Wide() && m.L2 > 0 && !p.Job.Method().FullBatch() && p.Job.Optimizer.Kind != "ftrl" &&
 		p.Job.Run.Consistency != "bsp":
 		return param.Errorf(param.Invalid, "%s: with run.consistency %s, model.l2 changes all of the model's %d "+
@@ -187,6 +190,7 @@ func checkLabels(p *plan.Plan, test *plan.Manifest) error {
 
 // checkNumbers rejects categorical labels for regression.
 func checkNumbers(m *job.Model, train *plan.Manifest) error {
+	// The labels pass if they are numbers, or if there are none. Too many to list, without a Least, are categorical.
 	if train.Least != nil || !train.MoreLabels && (len(train.Labels) == 0 || train.Labels[0].Name == "") {
 		return nil
 	}
@@ -221,6 +225,8 @@ func checkCounts(p *plan.Plan, test *plan.Manifest) error {
 		return param.Errorf(param.Invalid, "%s: model.kind %s needs %s as labels, but all labels are 0, "+
 			"so there is no rate to learn: check the label column", train.Files[0].Path, name, what)
 	}
+	// A loss only bounds its labels from below, so it suffices that it Accepts the smallest one. Positive marks a loss
+	// that rejects 0 too.
 	for _, m := range []*plan.Manifest{train, test} {
 		switch {
 		case m == nil || m.Least == nil || p.Job.Model.RowLoss().Accepts(m.Least.Value):
@@ -265,6 +271,7 @@ func checkBinaryLabels(p *plan.Plan, test *plan.Manifest) error {
 		return param.Errorf(param.Invalid, "%s: model.kind %s needs two classes, but all rows have the label %s: %s",
 			train.Files[0].Path, name, train.Labels[0].Quoted(), singleClassHint(p.Job.Data.Train))
 	}
+	// The test data is rejected only if it has too many distinct labels to list.
 	return checkTestLabels(train, test)
 }
 
@@ -294,6 +301,7 @@ const maxWholeTransform = 500_000_000
 // checkTransform fails such a job before training if its dictionaries are too large.
 func checkTransform(j *job.Job, train *plan.Manifest) error {
 	size := len(train.Transform) + train.Lists.JSONBytes()
+	// model.init names the earlier model of a warm start.
 	if size <= maxWholeTransform || j.Model.Init == "" && !j.IsStream() {
 		return nil
 	}

@@ -25,6 +25,8 @@ func (m *Machine) Join(now time.Time, nodes ...Member) {
 	for _, x := range nodes {
 		// The training rules are the version of a release's arithmetic, and all nodes of a job must have the same. A
 		// node with other rules loses its roles. So do all nodes if a leader of a later release has accepted the job.
+		// OtherRules says that the node's rules differ from the coordinator's, which are job.RunRules. Run.Rules are
+		// those under which the job was accepted.
 		if x.OtherRules || m.job.Run.Rules > job.RunRules {
 			x.OtherRules = true
 			x.Trainer, x.Server = false, false
@@ -37,6 +39,7 @@ func (m *Machine) Join(now time.Time, nodes ...Member) {
 		if m.over() || m.members.find(x.Node) != nil { // the loss of a node before it may have ended the job
 			continue
 		}
+		// If the node was left out as unreachable before, readmit has it drop what it may still hold of the job.
 		m.readmit(x.Node)
 		m.members.add(x)
 		// The counters of its last heartbeat are the start for measuring how busy it is.
@@ -74,7 +77,10 @@ func (m *Machine) removeMember(x *member, reason string) {
 	if b := m.checkpoints; b.probeWriter == node && !b.probeWritten {
 		b.probeWriter = ""
 	}
+	// stepOf names the piece of work that the node was doing, since interruptions are counted for each piece. The saver
+	// is the node that writes the model.
 	if m.takeover != nil {
+		// An inventory is the node's report of the workers and ranges that it still has.
 		delete(m.takeover.inventories, node)
 	} else if !m.recovery.countInterruption(node, m.placement.stepOf(x, m.model.saver.Node), reason) {
 		m.handleNodeLoss(node, reason)
@@ -84,6 +90,8 @@ func (m *Machine) removeMember(x *member, reason string) {
 // handleNodeLoss reassigns the work of a lost node. Its ranges fail over to their replicas if they can, and otherwise
 // the job rolls back.
 func (m *Machine) handleNodeLoss(node param.NodeID, reason string) {
+	// The scanner is the one trainer that lists the files or assembles their description. Once it is cleared, the next
+	// step picks another. restarts counts the losses of nodes with work, for the job's report.
 	if m.scan.active() == node {
 		m.scan.scanner = ""
 		m.logf("failure", node, "node %s was lost (%s) while reading the data", node, reason)
@@ -93,6 +101,7 @@ func (m *Machine) handleNodeLoss(node param.NodeID, reason string) {
 	if b := m.checkpoints; b.onNodes() && b.newest() != nil {
 		b.requestedAt = m.now
 	}
+	// The workflow cancels its pending requests to the node, and the replicas that the node held are given up.
 	m.flow.lose(node)
 	m.ranges.loseReplicas(node)
 	// replaced says that replicas have taken over the node's ranges, and worked that it had workers or work units.
@@ -105,6 +114,7 @@ func (m *Machine) handleNodeLoss(node param.NodeID, reason string) {
 		m.recovery.restarts++ // a lost node counts once, even if it had both workers and ranges
 	}
 	if m.phase == Saving && m.model.saver.Node == node {
+		// This has another node write the model.
 		m.repeatSaveOrder()
 	}
 }
@@ -119,7 +129,9 @@ func (m *Machine) Drain(now time.Time, node param.NodeID) {
 	x.draining = true
 	if !m.over() {
 		m.logf("leave", node, "node %s is draining: its work moves to other nodes", node)
-		// If no other node could take its work, the job needs a checkpoint before the node leaves.
+		// If no other node could take its work, the job needs a checkpoint before the node leaves. Both lists leave out
+		// draining nodes, except that trainers go on working while a checkpoint is pending. Setting requestedAt asks
+		// for one.
 		if m.phase == Training && (len(m.placement.serverPool()) == 0 || len(m.placement.trainers()) == 0) {
 			m.checkpoints.requestedAt = now
 		}

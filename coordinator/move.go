@@ -26,7 +26,10 @@ import (
 func (p *Placement) moveRanges(held bool) {
 	// A checkpoint is committing when all its parts are written, and only its manifest is still to be.
 	committing := p.checkpoints.running != nil && p.checkpoints.running.committing
+	// A worker is in the state fencing while the servers raise its term.
 	busy := p.ranges.moving != nil || p.ranges.anyPromoting() || p.workers.any(fencing) || committing
+	// The ranges are ready once all servers have created them. After a failed move (abortMove), nothing moves until
+	// pausedUntil. Until balanceAfter, moves begin only if some range is on a server outside the pool.
 	if busy || held || !p.ranges.ready() || p.now.Before(p.ranges.pausedUntil) {
 		return
 	}
@@ -45,6 +48,7 @@ func (y MoveRangeResponse) apply(m *Machine, from *member) {
 	switch {
 	// This coordinator has not asked for the move. If the range has left all the same, nobody knows where it is.
 	case v == nil || v.arrived || v.from != from.Node || v.id != y.Range:
+		// loseServer treats the server's ranges as lost, so that the job rolls back.
 		if y.Err == nil && int(y.Range) < len(m.ranges.servers) && m.ranges.servers[y.Range] == from.Node {
 			m.recovery.loseServer(from.Node, "it handed over a range at the request of an earlier coordinator")
 		}
@@ -55,6 +59,7 @@ func (y MoveRangeResponse) apply(m *Machine, from *member) {
 		m.ranges.abortMove(v, y.Err)
 	case m.members.find(v.to) == nil: // the new server was lost with the range
 		m.ranges.moving = nil
+		// promoteReplicas has the range's replica take over, and returns false if there is none that can.
 		if why := "it had just received a range"; !m.recovery.promoteReplicas(v.to, []param.RangeID{v.id}, why) {
 			m.recovery.loseServer(v.to, why)
 		}
@@ -99,6 +104,7 @@ func (r *rangeSet) balance(over []param.NodeID) bool {
 	for i, to := range r.placeOn(over) {
 		if from := r.servers[i]; to != from {
 			id := param.RangeID(i)
+			// A replica that is still being copied from the old server is abandoned. A ready one stays during the move.
 			if r.replicas[id].node != "" && !r.replicas[id].ready {
 				r.stopReplication(id)
 			}
@@ -117,6 +123,8 @@ const maxUnevenKeys = 1 << 23
 // placeOn returns the server of each range, among the given ones. Ranges stay where they are as far as balance allows.
 // For a large model, all servers count as equal unless the memory of each is known.
 func (r *rangeSet) placeOn(servers []param.NodeID) []param.NodeID {
+	// Where servers would do equally well, the placer prefers those with the fewest ranges of other jobs. Without a
+	// capacity, it takes all servers to be equal.
 	by := placer{job: r.id, others: r.otherRanges}
 	if p := r.data.plan; p != nil && p.Keys*param.Key(r.job.Run.Replicas) <= maxUnevenKeys {
 		by.capacity = r.capacities(servers)
@@ -180,11 +188,14 @@ func (r *rangeSet) abortMove(v *rangeMove, why error) {
 func (r *rangeSet) handleArrival(v *rangeMove, pool []param.NodeID) {
 	v.arrived = true
 	r.servers[v.id] = v.to
+	// created marks the servers that have their ranges, without which the ranges would not count as ready.
 	r.created[v.to] = true
 	if !r.replicas[v.id].ready {
 		r.completeMove(v)
 		return
 	}
+	// placeReplica returns "" if the pool has no other server. The argument true tells the new server that the range
+	// has just arrived, and has served no worker there yet.
 	if to := r.placeReplica(v.id, pool); to != "" {
 		v.replica = r.replicateTo(v.id, to, true)
 		return

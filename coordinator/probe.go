@@ -78,6 +78,7 @@ func (p ProbeStorageResponse) apply(m *Machine, from *member) {
 	b := m.checkpoints
 	switch {
 	case b.probeWriter == from.Node && !b.probeWritten:
+		// The workflow then also updates the server's storage and probeWritten.
 		m.flow.handle(from, p)
 	case p.Err == nil:
 		// The file exists after all. Probe the servers that missed it again, so that their failure is logged.
@@ -85,7 +86,8 @@ func (p ProbeStorageResponse) apply(m *Machine, from *member) {
 			b.reprobe()
 		}
 		from.storage = storageVisible
-	// No server has access. A stream job that has been running takes that for an outage, and probes again.
+	// No server has access. A stream job that has been running takes that for an outage, and probes again. The pool is
+	// the servers that may get ranges. retries is false for other jobs, and once the outage has lasted too long.
 	case len(m.placement.serverPool()) == 0 && m.reopen.retries(from.Node, p.Err):
 		from.storage = storageUnknown
 	// The file may be gone, so this is not logged. If all servers miss it, renewProbeFile has it written again.
@@ -109,6 +111,7 @@ func (b *checkpointer) exclude(x *member, err error) {
 		return
 	}
 	b.offReason = err.Error()
+	// running is the checkpoint in progress, which is abandoned.
 	b.running = nil
 	risk := "if a parameter server fails, the job restarts from the beginning, unless you set run.replicas=2"
 	if b.job.Run.Replicas > 1 {

@@ -84,6 +84,8 @@ type EpochChooser interface {
 // EpochChooser. The second fit takes over the number of epochs if such a kind or early stopping has chosen it.
 func (t *trainingWorkflow) endFirstFit(statistics []float64) {
 	j := t.job
+	// sums has the summary of the metrics of each set of rows. threshold is the decision threshold that was chosen on
+	// the holdout, with the decisions and warnings about that choice.
 	holdout := t.model.sums[plan.SetHoldout]
 	threshold := t.model.threshold
 	first := &FirstFit{
@@ -101,6 +103,7 @@ func (t *trainingWorkflow) endFirstFit(statistics []float64) {
 		Warnings: slices.Concat(t.data.unseenClasses(holdout), threshold.Warnings,
 			selfcheck.AboutHoldout(t.data.train.Warnings)),
 	}
+	// planner.chosen has the automatic settings of this fit.
 	first.keepChoices(j, t.planner.chosen)
 	first.Comparison = t.model.comparison
 	first.CutTrial = t.cutSoFar().Trial
@@ -128,6 +131,7 @@ func (t *trainingWorkflow) resumeSecondFit(found []FoundCheckpoint) bool {
 		if first == nil || !t.job.Data.Refits() || !t.comparesAlike(first) {
 			continue
 		}
+		// planAfter gives the plan at which this job's own search would arrive with those scores.
 		if first.Plan == t.planAfter(first.Scores).Hash() && reflect.DeepEqual(first.Goal, t.job.Model.Threshold) {
 			t.beginSecondFit(first)
 			return true
@@ -145,6 +149,8 @@ func (t *trainingWorkflow) beginSecondFit(first *FirstFit) {
 	// One server that can access the checkpoints marks those of the first fit as finished.
 	marker := slices.IndexFunc(t.members, func(x *member) bool { return x.storage == storageVisible })
 	for i, x := range t.members {
+		// Again tells the node that the job will start over, and DonePlan names the plan whose checkpoints are
+		// finished.
 		end := &EndJobOrder{Reason: "its first fit has ended", Again: true, Refit: true}
 		if i == marker {
 			end.DonePlan = first.Plan
@@ -153,6 +159,8 @@ func (t *trainingWorkflow) beginSecondFit(first *FirstFit) {
 		// The node drops the job, so it must probe the checkpoint location and open the data again, unless it has
 		// proved unable to read the data (excluded).
 		x.storage = storageUnknown
+		// Nor does it keep the settings of an earlier trial (outdated), or state from before a new coordinator took
+		// over (hadState). unasked means that it has yet to be told to open the data.
 		x.outdated = false
 		x.hadState = false
 		if x.trainer != excluded {
@@ -164,6 +172,8 @@ func (t *trainingWorkflow) beginSecondFit(first *FirstFit) {
 		message += ", with " + kept.String()
 	}
 	t.emit(Event{Kind: "refit", Message: message})
+	// fitState has the ranges, workers and checkpoints of one fit, and reset clears the workflow's own progress.
+	// restartJob would have a restart begin with the first fit's settings. submitted is the job as the user gave it.
 	*t.fitState = *t.nextFit()
 	t.reset(t.jobParts)
 	t.data = jobData{}
@@ -177,12 +187,14 @@ func (t *trainingWorkflow) beginSecondFit(first *FirstFit) {
 func (t *trainingWorkflow) nextFit() *fitState {
 	f := newFitState(t.jobContext)
 	// The era, the terms and the serial numbers of replicas (views) go on rising, so that late messages of the first
-	// fit are ignored.
+	// fit are ignored. floor is the lowest term that the new ranges accept, and restart returns one above all that were
+	// used. minTerm is the lowest that this coordinator may give out.
 	f.ranges.era = t.ranges.era + 1
 	f.ranges.floor = t.workers.restart()
 	f.ranges.view = t.ranges.view
 	f.workers.minTerm = t.workers.minTerm
-	// These belong to the job as a whole.
+	// These belong to the job as a whole. They are why it has no checkpoints, its limits on nodes and the nodes that it
+	// has chosen, which events it has logged once, and its counts of failures and of repeated rounds.
 	f.checkpoints.offReason = t.checkpoints.offReason
 	f.checkpoints.resume = t.checkpoints.resume
 	f.placement.bounds = t.placement.bounds
@@ -214,7 +226,8 @@ func (d *jobContext) repeatsFirstFit(e Event) bool {
 	if d.firstFit == nil {
 		return false
 	}
-	// The second fit's decision about data.split would say that no rows are held out.
+	// The second fit's decision about data.split would say that no rows are held out. An event with CodeSetting
+	// announces an automatic setting, whose key is its Subject.
 	if key := e.Decision.Subject; e.Code == artifact.CodeSetting && key != "data.split" {
 		return d.firstFit.Logged[key] == e.Decision.Value
 	}

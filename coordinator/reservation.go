@@ -48,6 +48,8 @@ func (p *Placement) reserve() {
 	r := &p.reserved
 	couldServe := func(x *member) bool { return x.Server && x.storage != storageInvisible }
 	var ofTrainers, ofServers float64
+	// couldTrain accepts the trainers that have not proved unable to read the data. loads counts this job's workers and
+	// units on each, where a unit is a piece of work on the data outside of rounds.
 	r.trainers, ofTrainers = choose(p.bounds.Trainers, couldTrain, p.loads(), p.trainerRank)
 	r.servers, ofServers = choose(p.bounds.Servers, couldServe, countByNode(p.ranges.servers), p.serverRank)
 	r.share = max(ofTrainers, ofServers)
@@ -71,7 +73,8 @@ const (
 )
 
 // trainerRank orders the trainers by how much the job prefers them. The lowest rank comes first. Apart from the
-// constants above, a rank is the number of workers and units that other jobs have on the node.
+// constants above, a rank is the number of workers and units that other jobs have on the node. A node that the job has
+// reserved already ranks before all others, so that the choice is stable.
 func (p *Placement) trainerRank(node param.NodeID) int {
 	if _, own := slices.BinarySearch(p.reserved.trainers, node); own {
 		return -1

@@ -57,6 +57,7 @@ func (c *dataScan) advance(p *Placement) {
 	if c.scanner != "" {
 		return
 	}
+	// The phase begins, or begins anew if the scanner was lost before it had returned a listing.
 	if c.phase != Scanning || c.shared == nil {
 		c.enter(Scanning)
 	}
@@ -70,6 +71,7 @@ func (c *dataScan) advance(p *Placement) {
 		}
 	}
 	c.scanner = p.pick(trainers)
+	// An empty order has the scanner list the files. One with the results of the units has it assemble the manifests.
 	c.send(c.scanner, Order{Scan: cmp.Or(c.shared, &ScanOrder{})})
 }
 
@@ -83,6 +85,7 @@ func (c *dataScan) share(train, test *plan.Manifest, readers []param.NodeID) {
 		if listing == nil {
 			return nil
 		}
+		// push queues a unit. Its weight estimates its work, by which the units are divided among the trainers.
 		for i := range listing.ScanUnits() {
 			c.units.push(set, i, listing.ScanWeight(i))
 		}
@@ -152,6 +155,7 @@ func (s ScanResponse) apply(m *Machine, from *member) {
 	// The first response says which version of each table, such as one of Delta Lake, was listed. Pin has the job read
 	// that version from now on.
 	if tables := plan.TablesOf(s.Train, s.Test); tables != nil && m.scan.shared == nil {
+		// submitted is the job as the user gave it, and job also has the defaults that were chosen for it.
 		m.job = tables.Pin(m.job)
 		m.submitted = tables.Pin(m.submitted) // later writes to the tables do not affect the job
 	}
@@ -162,6 +166,7 @@ func (s ScanResponse) apply(m *Machine, from *member) {
 	}
 	m.units.reset()
 	m.scan.shared = nil
+	// Listed says that Train and Test are only listings, whose splits have yet to be scanned.
 	if s.Listed {
 		m.scan.share(s.Train, s.Test, m.placement.readers())
 	} else {
@@ -198,11 +203,13 @@ func (m *Machine) Scans() (train, test *plan.Manifest) {
 // apply finishes the units that a trainer has read, or has one distributed again after a transient error. The results
 // of the scan are kept here, and those of other units go to the workflow.
 func (f FitResponse) apply(m *Machine, from *member) {
+	// The response is obsolete if its sender no longer has the unit, or if the job has left the phase of such units.
 	u := m.units.findHeld(f.Unit, from.Node)
 	if u == nil || m.phase != Fitting && m.phase != Scoring && !u.Set.IsScan() {
 		return
 	}
 	if f.Err != nil { // the error names the dataset
+		// failed returns nil if the unit is to be tried again.
 		if err := m.units.failed(u, f.Err); err != nil {
 			m.fail(err)
 		}

@@ -33,6 +33,7 @@ import (
 func (s *streamWorkflow) status() *artifact.Stream {
 	p := &s.publish
 	c := &s.source
+	// newest is the latest published version. Its rows count as published only if it belongs to this lineage.
 	newest := p.newest()
 	x := &artifact.Stream{
 		Began:      s.Lineage,
@@ -55,6 +56,7 @@ func (s *streamWorkflow) status() *artifact.Stream {
 	if newest.Began.Equal(s.Lineage) {
 		x.PublishedRows = newest.Rows
 	}
+	// Outliers counts the rows of which an extreme value or prediction was clipped.
 	x.Clipped = s.learned.Total.Outliers.Rows
 	if x.Windows == nil {
 		x.Windows = []artifact.StreamWindow{}
@@ -63,6 +65,7 @@ func (s *streamWorkflow) status() *artifact.Stream {
 		x.Pending += e.Rows
 	}
 	x.Pending = max(0, x.Pending-s.learned.Begun)
+	// test has the metrics on data.test, if the job has that and has evaluated it.
 	if p.test != nil {
 		x.Test = p.test.Metrics()
 	}
@@ -78,6 +81,7 @@ func (s *streamWorkflow) status() *artifact.Stream {
 // the job's data is released, it returns only Status.Stream.
 func (m *Machine) StreamDetails() json.RawMessage {
 	s, ok := m.flow.(*streamWorkflow)
+	// finished.status is the final status, which is all that remains once the data of an ended job is released.
 	if !ok || m.finished.status != nil {
 		return m.Status(m.now).Stream
 	}
@@ -99,7 +103,7 @@ func (s *streamWorkflow) describe(x *Status, _ time.Time) {
 	x.Version = param.Version(s.learned.Round)
 	x.Loss = 0
 	// The loss is that of the open window if it has enough rows to judge by, or the only ones. Otherwise it is that of
-	// the latest closed windows.
+	// the latest closed windows. minGateRows, 500, is the fewest rows on which a requirement or a drift is judged.
 	if recent := s.learned.recent(); s.learned.Open.Rows >= minGateRows || recent.Rows == 0 && s.learned.Open.Rows > 0 {
 		x.Loss = s.learned.Open.Summary.MeanLoss()
 	} else {
@@ -114,6 +118,7 @@ func (s *streamWorkflow) describe(x *Status, _ time.Time) {
 	case p.refusal != "":
 		x.Warning = "the last model was not published: " + p.refusal
 	case slices.ContainsFunc(p.versions, func(v artifact.StreamVersion) bool { return v.Adapted }):
+		// adaptation is the text of the latest warning about an adapted version.
 		x.Warning = p.adaptation
 	}
 }
@@ -122,6 +127,7 @@ func (s *streamWorkflow) describe(x *Status, _ time.Time) {
 func (s *streamWorkflow) result() Result {
 	r := s.modelResult()
 	r.Stream = s.status()
+	// The rejection is nil unless the stream has ended and its last model was withheld.
 	r.Publication = s.publish.rejection()
 	r.Epochs = 1
 	r.Quarantined = s.learned.Total.Bad
@@ -129,7 +135,9 @@ func (s *streamWorkflow) result() Result {
 	r.Rows = s.rows()
 	r.Rounds = s.learned.Round
 	r.DataSHA256 = s.learned.Hash
+	// Trained is the fraction of the rows that this job has learned from, rather than an earlier one.
 	r.Trained = float64(r.Stream.NewRows) / float64(max(1, r.Rows))
+	// The job is still running, so its times count up to now. times has when each phase began.
 	if s.phase == Training {
 		r.TrainTime = elapsed(s.times[Training], s.now)
 		r.Total = elapsed(s.times[Waiting], s.now)
@@ -152,6 +160,7 @@ func (s *streamWorkflow) warnings() (all []param.Warning) {
 		all = append(all, param.Warningf("stream_unknown_features", "%d values of the stream were ignored, "+
 			"because their feature ids are larger than any in its head: set data.hash, and start from scratch", n))
 	}
+	// Skipped counts the gaps in the source, and not their rows.
 	if n := s.learned.Skipped; n > 0 {
 		all = append(all, param.Warningf("stream_gaps", "the source had deleted rows before they were read, "+
 			"or had truncated its log or rewritten rows, in %d places that the events name: "+
@@ -161,6 +170,7 @@ func (s *streamWorkflow) warnings() (all []param.Warning) {
 	if text := s.publish.adaptation; text != "" {
 		all = append(all, param.Warningf("stream_adapted", "%s", text))
 	}
+	// The last model has failed the requirements, and is published all the same.
 	if s.publish.refusal != "" && !s.publish.withhold {
 		all = append(all, param.Warningf("requirement_not_met", "the model is published because the job has reached "+
 			"its end, but it fails run.publish.require: %s. Set run.publish.always to false to reject such a model",
@@ -228,6 +238,7 @@ func (s *streamRun) outgrownHead(test *metric.Summary) (all []param.Warning) {
 			break
 		}
 		drifted = cmp.Or(drifted, c.Column)
+		// Fields says which of the model's columns belong to each feature, and is empty if that is unknown.
 		if len(s.data.train.Fields) > 0 && c.Unseen != nil && float64(*c.Unseen) > manyUnseen*float64(last.Rows) {
 			all = append(all, param.Warningf("stream_unseen_categories", "%d of the latest %d rows have a category "+
 				"of %s that the fixed dictionary lacks, so it is not learned: start from scratch with data.hash, "+
@@ -235,6 +246,8 @@ func (s *streamRun) outgrownHead(test *metric.Summary) (all []param.Warning) {
 			break
 		}
 	}
+	// OfStream adds the warnings about the model's quality on recent rows and on the test data. drifted is the column
+	// that has drifted most, or "".
 	return append(all, selfcheck.OfStream(s.data.plan, at.recent(), test, drifted)...)
 }
 
@@ -245,6 +258,7 @@ func (p *streamProgress) outlierWarnings() []param.Warning {
 		return nil
 	}
 	advice := "correct the source, or give the valid values in data.quality.range"
+	// Prediction is the name under which clipped predictions are listed among the columns.
 	if slices.Contains(o.Columns, streamjob.Prediction) {
 		advice += "; if many predictions are clipped, the model has diverged: lower optimizer.rate, " +
 			"or take the logarithm of skewed features"

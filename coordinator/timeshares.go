@@ -31,6 +31,7 @@ type usage struct {
 
 // add adds o, multiplied by a factor.
 func (u *usage) add(o usage, factor float64) {
+	// The conversions prevent fused multiply-adds, which only some processors have.
 	u.present += float64(factor * o.present)
 	u.busy += float64(factor * o.busy)
 	u.contended += float64(factor * o.contended)
@@ -69,6 +70,7 @@ func (c Counters) bytesSince(last Counters) [2]int64 {
 
 // timeSince returns the time since an earlier reading, by the node's clock if it has sent that.
 func (c Counters) timeSince(last Counters) time.Duration {
+	// Uptime is by the node's clock, and At is when the coordinator received the reading.
 	if c.Uptime == 0 {
 		return c.At.Sub(last.At)
 	}

@@ -108,6 +108,7 @@ func (m *waitTracker) waitsForInPhase(takeover *coordinatorTakeover) (owner, why
 	case takeover != nil:
 		return cmp.Or(commaList(takeover.absent()), clusterOwner), "registers with the coordinator, which was away"
 	}
+	// The workflow knows the waits of the phases that are missing below, such as fitting and evaluating.
 	owner, why = m.flow.waitsFor()
 	if why != "" {
 		return owner, why
@@ -128,6 +129,8 @@ func (m *waitTracker) waitsForInPhase(takeover *coordinatorTakeover) (owner, why
 	case Preparing:
 		// createSent says that the servers are chosen, and have been told to create the ranges.
 		if m.ranges.createSent {
+			// unprepared lists the servers that have yet to create their ranges, and the trainers that are opening the
+			// data.
 			return orTrainer(m.ranges.unprepared(), "opens the data and creates the parameter ranges")
 		}
 		return m.placement.awaitedServers()
@@ -142,6 +145,7 @@ func (m *waitTracker) waitsForInPhase(takeover *coordinatorTakeover) (owner, why
 		}
 		return m.workers.slowest()
 	case Saving:
+		// The saver is the node that writes the model. With run.publish, it first compares it with the current version.
 		if m.model.comparing {
 			return string(m.model.saver.Node), "measures the model for run.publish"
 		}
@@ -179,6 +183,8 @@ func (p *Placement) awaitedServers() (owner, why string) {
 	if looking := p.members.filter(func(x *member) bool { return x.storage == storageProbing }); len(looking) > 0 {
 		return commaList(looking), "checks access to the checkpoint location"
 	}
+	// offReason is set if the job runs without checkpoints, and any server will then do. Public hides the credentials
+	// that the location may contain.
 	if p.checkpoints.offReason == "" && p.members.any(func(x *member) bool { return x.storage == storageInvisible }) {
 		return clusterOwner, needsServer + " that can access the checkpoints in " + p.job.Public().Run.Checkpoint.To
 	}
@@ -209,6 +215,7 @@ func (w *worker) describeHome() string {
 	switch w.state {
 	case unassigned:
 		return "unassigned"
+	// The worker is between two trainers, and waits until all servers have raised its term.
 	case fencing:
 		return "servers (fencing)"
 	}
@@ -219,6 +226,7 @@ func (w *worker) describeHome() string {
 // to its next version. Before the first version, all unfinished workers count. One that is Waiting for the servers or
 // for other workers is left out.
 func (c *workerSet) behind() (ws []*worker) {
+	// version is that of the slowest range.
 	version := c.ranges.version()
 	missing := make([]bool, len(c.all))
 	for _, r := range c.ranges.status {

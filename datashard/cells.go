@@ -27,6 +27,8 @@ func (l *Loader) Cells(ctx context.Context, want []int, each func(b *table.Batch
 func (l *Loader) CellsWithNumbers(ctx context.Context, want []int, keeps func(column int) bool,
 	each func(b *table.Batch, first int64) error) error {
 	r := l.schema.newRowParser(l.manifest)
+	// A block is the shardsPerBlock consecutive shards that a loader reads and parses together. The locator finds their
+	// rows in the files.
 	for shards := range slices.Chunk(l.manifest.Shards, l.shardsPerBlock) {
 		err := l.locator.eachParsedRun(ctx, r, shards, want, func(r *rowParser, run rowRun) error {
 			text := table.Batch{Rows: r.table.Rows, Bad: r.table.Bad, Columns: slices.Clone(r.table.Columns)}
@@ -53,6 +55,8 @@ func (l *Loader) Place(ctx context.Context, row int64) (file string, line int64,
 		return "", 0, param.Errorf(param.Invalid, "%s: there is no row %d: there are %d", l.source.Path, row, m.Rows)
 	}
 	err = l.locator.eachRun(ctx, row, 1, new(extentBuffer), func(run rowRun) error {
+		// run.line is the line on which the run, here a single row, begins. If each row is a document in a file of its
+		// own, place returns that file instead.
 		file, line = run.place(run.line)
 		return nil
 	})
@@ -81,6 +85,7 @@ func (l *Loader) eachCells(ctx context.Context, shards []plan.Shard, want []int,
 func asText(c table.Column, rows int) table.Column {
 	c.Expand()
 	if c.Kind != table.Text {
+		// Rewrite replaces each cell by the text that AppendText gives for it.
 		c.Rewrite(rows, c.AppendText)
 	}
 	return c

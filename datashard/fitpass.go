@@ -59,7 +59,8 @@ const (
 func NewFitPass(train, test *Fitter, limit int64) *FitPass {
 	p := &FitPass{Train: train, Test: test, maxBadRows: limit}
 	// TermsRecur says that the job counts terms that most units share, as single words are and n-grams are not.
-	// HasPartitions says that it has categorical columns or ids that can be merged by partition.
+	// HasPartitions says that it has categorical columns or ids that can be merged by partition. A term is here a token
+	// of text, and train.plan is the plan of the fit, not that of training.
 	manyTerms := train.plan.TermsRecur() && train.loader.TextBytes() > maxCentralTextBytes
 	if (train.plan.HasPartitions() || manyTerms) && train.loader.manifest.Rows > maxCentralRows {
 		o := train.loader.options
@@ -82,6 +83,8 @@ func (p *FitPass) Fit(ctx context.Context, s datastats.CategorySource) (encoded 
 	if f == nil {
 		return nil, nil, param.Errorf(param.Invalid, "there is no test data with the units %v", s.Units)
 	}
+	// The last argument has the categories encoded by partition, so that CutPartitions can take them out of the
+	// statistics. If there are any, it leaves s in their place, which tells the coordinator who holds them.
 	encoded, bad, err = f.fitEncoded(ctx, s.Units, p.maxBadRows, p.spooler != nil)
 	if err != nil || p.spooler == nil {
 		return encoded, bad, err

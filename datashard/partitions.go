@@ -55,6 +55,7 @@ func describePartitions(path string, c partition.Choice, gaps []partition.Path) 
 // none.
 func (l *Listing) warnOfEmptyPartitions(m *plan.Manifest) []param.Warning {
 	window := l.Window()
+	// Filtered counts the rows that the condition of Source.Where has excluded from the files that were read.
 	if l.source.LastPartitions == 0 || window == nil || m.Filtered > 0 { // the condition may have left out their rows
 		return nil
 	}
@@ -80,6 +81,8 @@ func (l *Listing) choosePartitions(selector *partition.Selector) error {
 		f := &l.files[i]
 		f.Partition = location.PartitionOf(f, l.source.Path)
 		files[i] = partition.File{Name: f.Path, Path: f.Partition}
+		// If the files have different keys, they cannot be ordered by partition. last_partitions then fails, and
+		// otherwise all files stay, as data without partitions.
 		if err := location.CheckSameKeys(f.Path, f.Partition.Keys, files[0].Name, files[0].Path.Keys); err != nil {
 			if l.source.LastPartitions > 0 {
 				return err
@@ -87,6 +90,7 @@ func (l *Listing) choosePartitions(selector *partition.Selector) error {
 			return nil // these directories of a glob are not columns, so they need not be alike
 		}
 	}
+	// The choice marks the files to keep, and Chosen divides any list that has an element for each file by these marks.
 	c, err := selector.Choose(l.source.Path, files)
 	if err != nil {
 		return err
@@ -95,6 +99,7 @@ func (l *Listing) choosePartitions(selector *partition.Selector) error {
 	l.files, dropped = laketable.Chosen(c, l.files)
 	location.Close(dropped)
 	files, _ = laketable.Chosen(c, files)
+	// The gaps are the months, days or hours that are missing between the first and the last chosen partition.
 	l.partitions = describePartitions(l.source.Path, c, selector.Gaps(laketable.PathsOf(files)))
 	l.partitions.pin = partition.PinOf(files)
 	return nil
@@ -105,6 +110,8 @@ func (l *Listing) choosePartitions(selector *partition.Selector) error {
 func (l *Listing) partitionsMatch() bool {
 	selector := l.source.Partitions()
 	// That is so if the condition names only partition keys, and their values in each file's path make it true.
+	// l.where.Names are the columns that the condition names. Outlook says whether it holds for all rows of a
+	// partition, for some or for none.
 	return !slices.ContainsFunc(l.files, func(f location.File) bool {
 		return len(columnuse.Without(l.where.Names, f.Partition.Keys)) > 0 ||
 			selector.Outlook(f.Partition) != condition.AllRows

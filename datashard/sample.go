@@ -48,6 +48,7 @@ func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion
 			s.Categories = append(s.Categories, scaling.ColumnSpan{First: first, End: end})
 		})
 	}
+	// If weights are counts, the sample is drawn from the repeated rows, on which the job trains.
 	s.Expanded = e != nil
 	s.HeldOut.Offsets = []uint32{0}
 	if s.Expanded {
@@ -66,12 +67,15 @@ func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion
 		}
 		for i := range rows.Rows() {
 			switch {
+			// Rows that are quarantined as malformed are skipped.
 			case m.IsBad(rows.FirstRow + int64(i)):
 			case isTraining(rows, i, data):
+				// AddSampled appends the row, and returns 1 if its weight is positive.
 				positive += s.Rows.AddSampled(rows, i)
 				s.Positions = append(s.Positions, rows.FirstRow+int64(i))
 			case data.Earlier != "" && len(s.HeldOut.Values) < sampleNonzeros/8:
-				// A warm start also gets some held-out rows.
+				// Earlier is set in a warm start (model.init). Some held-out rows are then kept too, for a warning if
+				// the earlier model has learned from them.
 				s.HeldOut.AddSampled(rows, i)
 			}
 		}
@@ -93,12 +97,14 @@ func (l *Loader) loadSample(ctx context.Context, size int64) iter.Seq2[*batch.CS
 	// Runs are loaded in a few large groups, since each group reads most blocks. One would take too much memory.
 	const groups = 4
 	m := l.manifest
+	// width estimates the values in a row, so that size can be limited to the rows that fit into sampleNonzeros.
 	width := max(1, m.Nonzeros/max(1, m.Rows))
 	if l.transform != nil {
 		width = max(width, int64(l.transform.Features()))
 	}
 	size = min(size, sampleNonzeros/width)
 	if !l.source.ShortRuns || m.Rows <= size {
+		// SampleOrder has all shards in a random order, which is the same for every seed.
 		return l.loadEach(ctx, plan.SampleOrder(m))
 	}
 	// The runs are just long enough for the permitted number of them to fill the sample.
@@ -164,12 +170,17 @@ const (
 // loadForOnePass is Load for loadEach. It avoids filling the caches with rows that this trainer will not train on in
 // this form: those that become coded blocks, and those that are mostly for other trainers.
 func (l *Loader) loadForOnePass(ctx context.Context, s plan.Shard, spare *batch.RowBuffer) (*batch.CSR, error) {
+	// ExpectsBlocks says that training will probably read coded blocks instead of shards. LoadRun bypasses the caches.
 	if !l.distributed && l.ExpectsBlocks() {
 		return l.LoadRun(ctx, s, spare)
 	}
+	// Load fills the caches. A single trainer will need these rows again, and small shards share the parsing of a
+	// block.
 	if !l.distributed || l.shardsPerBlock > 1 {
 		return l.Load(ctx, s.ID, spare)
 	}
+	// The trainer that holds the rows may parse them. If it does not, they are parsed here, and not cached. A block is
+	// then one shard. parseSlots is a semaphore that allows one parser for each core.
 	rows, err := l.parseOnPeer(ctx, s, spare)
 	if rows == nil && err == nil {
 		l.parseSlots <- struct{}{}
@@ -179,5 +190,6 @@ func (l *Loader) loadForOnePass(ctx context.Context, s plan.Shard, spare *batch.
 	if err != nil {
 		return nil, err
 	}
+	// As Load would, this sets absurdly large values to 0, and adds each row's fold under data.split.
 	return l.withFolds(ctx, s.ID, withoutOutliers(rows, l.manifest))
 }

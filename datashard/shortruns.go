@@ -73,6 +73,7 @@ func (l *Loader) loadRuns(ctx context.Context, groups iter.Seq[[]plan.Shard]) it
 					if at < len(encoded) {
 						rows[i] = l.keyedRun(runs[i]).Decode(&spare[i], encoded[at], runs[i].Rows).CSR
 					}
+					// A run that the holder has left out, or that could not be decoded, is parsed here.
 					if rows[i] == nil && err == nil {
 						rows[i], errs[i] = l.LoadRun(ctx, runs[i], &spare[i])
 					}
@@ -94,6 +95,7 @@ func (l *rowLocator) groupNeighbors(runs []plan.Shard) (lists [][]int) {
 	order := buffer.Sequence[int](len(runs))
 	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(runs[a].FirstRow, runs[b].FirstRow) })
 	for len(order) > 0 {
+		// from is the position of the row within its split, so end is the first row of the dataset after that split.
 		split, from := l.splitOf(runs[order[0]].FirstRow)
 		n := 1
 		end := runs[order[0]].FirstRow - from + split.Rows
@@ -111,10 +113,13 @@ func (l *rowLocator) groupNeighbors(runs []plan.Shard) (lists [][]int) {
 // returns none if this trainer must parse them itself.
 func (l *Loader) parseRunsOnPeer(ctx context.Context, runs []plan.Shard) (encoded [][]byte, err error) {
 	split, _ := l.locator.splitOf(runs[0].FirstRow)
+	// Holders need the fitted preprocessing to parse, and get it before the sample only if it is large (parsesOnPeers).
+	// A split that this process has Decoded itself needs no request.
 	if !l.parsesOnPeers() || l.locator.store.Decoded(split.SplitID) {
 		return nil, nil
 	}
 	r := ExtentRequest{Split: split.SplitID, ShardKey: l.runKey(runs[0]), Runs: runs}
+	// Peers sends the request to the holder. An Extent is the bytes of its reply, and is nil if it has declined.
 	e, err := l.options.Peers(ctx, split.Holder, r, new([]byte))
 	if e == nil || err != nil {
 		return nil, err
@@ -137,12 +142,14 @@ func (l *Loader) serveRuns(ctx context.Context, r ExtentRequest, reply *[]byte) 
 	if slices.ContainsFunc(r.Runs, isInvalid) || l.runKey(r.Runs[0]) != r.ShardKey {
 		return nil
 	}
+	// parseSlots is a semaphore that allows one parser for each core.
 	l.parseSlots <- struct{}{}
 	defer func() { <-l.parseSlots }()
 	var spare batch.RowBuffer
 	*reply = (*reply)[:0]
 	for _, run := range r.Runs {
 		rows, err := l.LoadRun(ctx, run, &spare)
+		// extentBytes, 4 MiB, is the limit of a reply.
 		if err != nil || int64(len(*reply))+rows.Bytes() > extentBytes {
 			break
 		}

@@ -58,6 +58,7 @@ func newAsyncParameters(spec Spec) *asyncParameters {
 		return t
 	}
 	t.rowStore = newInitializedStore(spec, rule.Slots()+recentSlots)
+	// l.n is the number of keys in the range, and Pushed the number of floats that a contribution has for each.
 	t.all = &denseUpdate{
 		change:  make([]float32, l.n*rule.Pushed()),
 		touched: make([]uint32, l.n),
@@ -73,6 +74,7 @@ func (t *asyncParameters) apply(p *Push, round optim.RoundInfo, window uint32, l
 		t.applyAll(p, round, window)
 		return
 	}
+	// Each part has some columns, with about blockKeys keys. Its values are collected from each slot of the push.
 	m := len(p.Offsets)
 	w := t.layout.width
 	for at, some := 0, max(1, blockKeys/w); at < m; at += some {
@@ -104,6 +106,8 @@ func (t *asyncParameters) applyPart(offsets []uint32, round optim.RoundInfo, win
 		penalized = countBelow(offsets, t.penalized/t.layout.width) * t.layout.width
 		round.Factors = t.factors.of(offsets)
 	}
+	// Combine regularizes the first penalized keys. The offsets ascend, so those of the range's leading keys come
+	// first.
 	t.rule.Combine(t.after[:slots*m], t.before[:slots*m], t.change, t.counts, round, penalized)
 	copy(t.after[slots*m:], t.before[slots*m:])
 	t.rowStore.write(offsets, t.after)

@@ -65,6 +65,7 @@ func (r *Range) Handover() *Handover {
 // replica needs that if it may take over before the next version.
 func (r *Range) ReplicaState(s *Snapshot, undo bool) *Handover {
 	h := &Handover{Snapshot: s, Terms: make([]param.Term, r.spec.Workers)}
+	// hasPrevious says that the range can still read its previous version. It cannot at version 0, or after a restore.
 	if undo && r.round != nil && r.round.hasPrevious {
 		h.Undo = r.round.parameters.undo()
 	}
@@ -138,6 +139,7 @@ func (g *roundCollector) adopt(h *Handover) {
 	for i := range h.Pushes {
 		p := &h.Pushes[i]
 		if g.teams != nil {
+			// acceptTeam stores the push in g.teams, and marks all its workers as having contributed.
 			g.acceptTeam(p)
 			continue
 		}
@@ -177,6 +179,8 @@ func (r *Range) validateHandover(h *Handover) error {
 	}
 	for i := range h.Pushes {
 		p := &h.Pushes[i]
+		// isTeam checks that the push's workers are a run that the round can add as one. Others has the terms of a
+		// team's further workers, and only a full-batch method has such pushes.
 		if int(p.Worker) < minWorker || !r.isTeam(p) || !teams && len(p.Others) > 0 {
 			return bad("a contribution of worker %d is out of order", p.Worker)
 		}
@@ -188,6 +192,7 @@ func (r *Range) validateHandover(h *Handover) error {
 		if p.Round != param.Round(r.version) {
 			return bad("a contribution to round %d", p.Round)
 		}
+		// check validates the push's columns and values, as it does when a push arrives.
 		if err := r.check(p); err != nil {
 			return bad("%w", err)
 		}
@@ -214,6 +219,7 @@ func (s *PartialSum) validate(spec Spec) error {
 
 // acceptUndo reports whether an undo record fits the range. The State of a full-batch method also loads it.
 func (r *Range) acceptUndo(u *UndoRecord) bool {
+	// state is nil under an update rule. The record then has Pulled floats for each key of its columns.
 	if state := stateOf(r.parameters); state != nil {
 		return u.Offsets == nil && state.LoadUndo(u.Values)
 	}

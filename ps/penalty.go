@@ -9,7 +9,8 @@ import (
 // factorLookup finds the penalty factors of a range's parameters (keys), which the range's store passes to the update
 // rule or solver. A key's L1 strength is multiplied by its factor, and its L2 strength by the square. Training uses
 // standardized features, and the factors make a penalty that is meant for the weights of the raw features apply to the
-// trained ones (scaling.Penalty). The zero value is that of a range whose factors are all 1, and returns none.
+// trained ones (scaling.Penalty). So a factor is inversely proportional to the scale by which its feature was divided.
+// The zero value is that of a range whose factors are all 1, and returns none.
 type factorLookup struct {
 	penalty *scaling.Penalty // the factors of the whole model; nil if all are 1
 	span    param.Span       // the keys of the range
@@ -23,11 +24,12 @@ func (s Spec) factors() factorLookup {
 
 // all returns the factors of all keys.
 func (l factorLookup) all() optim.PenaltyFactors {
+	// A nil penalty appends nothing.
 	return l.penalty.AppendFactors(nil, l.span.Lo, l.span.Len())
 }
 
-// of returns the factors of the keys of some columns, given by their offsets in the range. They are valid until the
-// next call.
+// of returns the factors of the keys of some columns, given by their offsets, which count columns from the start of the
+// range. The result is valid until the next call.
 func (l *factorLookup) of(offsets []uint32) optim.PenaltyFactors {
 	if l.penalty == nil {
 		return nil

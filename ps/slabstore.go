@@ -126,7 +126,7 @@ func (t *slabStore) find(offsets []uint32) {
 }
 
 // batchColumns returns the number of columns that are looked up at once. Their rows have about 1,024 floats, so they
-// stay in the cache between the prefetch and their use.
+// stay in the cache between the prefetch and their use. readKeys is 512.
 func (t *slabStore) batchColumns() int { return max(1, readKeys*2/t.stride) }
 
 // read fills dst with as many leading slots of some columns as fit. A column without a row reads row 0, and so has
@@ -144,6 +144,8 @@ func (t *slabStore) read(dst []float32, offsets []uint32) {
 			for s := 0; s*m < len(dst); s++ {
 				copy(dst[s*m+to:s*m+to+w], row[s*w:])
 			}
+			// draw computes the initial weights from their first parameter's index in the range, so they need not be
+			// stored.
 			if number == 0 && t.draw != nil {
 				t.draw(dst[to:to+w], part[i]*uint32(w))
 			}
@@ -152,6 +154,7 @@ func (t *slabStore) read(dst []float32, offsets []uint32) {
 	runtime.KeepAlive(t)
 }
 
+// write stores all slots of some columns.
 func (t *slabStore) write(offsets []uint32, src []float32) {
 	t.reclaim()
 	w := t.width
@@ -194,6 +197,7 @@ func (t *slabStore) renumber(offsets []uint32) {
 	}
 }
 
+// drop forgets some columns, which then read as if they had never been written.
 func (t *slabStore) drop(offsets []uint32) {
 	t.reclaim()
 	t.find(offsets)
@@ -236,8 +240,10 @@ func (t *slabStore) eachColumn(visit func(offsets []uint32)) { t.index.eachColum
 
 func (t *slabStore) bytes() int64 { return t.index.bytes() + 4*int64(t.rows)*int64(t.stride) }
 
+// freezeBytes returns the memory that freeze allocates. That is only for the index, since the rows are shared.
 func (t *slabStore) freezeBytes() int64 { return t.index.freezeBytes() }
 
+// weights appends slot 0 of all t.n parameters of the range, with the initial weights for columns without a row.
 func (t *slabStore) weights(dst []float32) []float32 {
 	n := len(dst)
 	w := t.width
@@ -260,6 +266,7 @@ func (t *slabStore) setWeights(w []float32) { t.load(&Snapshot{State: w}) }
 func (t *slabStore) freeze() frozenRows {
 	t.reclaim()
 	t.frozenCount.Add(1)
+	// All rows that are in use become shared.
 	t.shared = resize(t.shared, int(t.rows+63)/64)
 	buffer.Fill(t.shared, ^uint64(0))
 	t.shared[len(t.shared)-1] >>= 63 & -t.rows // clear the bits beyond the last row
@@ -277,11 +284,13 @@ func (t *slabStore) freeze() frozenRows {
 	}
 }
 
+// size returns the number of values that save copies: an offset and a row for each stored column.
 func (t *slabStore) size() int { return t.index.count() * (1 + t.stride) }
 
 // thaw is called on a frozen copy, possibly by another goroutine than the store's.
 func (t *slabStore) thaw() { t.frozenCount.Add(-1) }
 
+// save copies the stored columns to a snapshot, slot-major. Its Offsets must not be nil, which would mean all columns.
 func (t *slabStore) save(s *Snapshot) {
 	if s.Offsets == nil {
 		s.Offsets = []uint32{}
@@ -303,4 +312,6 @@ func (t *slabStore) save(s *Snapshot) {
 	runtime.KeepAlive(t)
 }
 
+// load writes the columns of a snapshot. Of one that has all columns, it skips those that still have their initial
+// values, so that they take no row.
 func (t *slabStore) load(s *Snapshot) { loadSparse(t, s, t.columnLayout, t.slots, t.draw) }

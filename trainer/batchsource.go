@@ -92,6 +92,7 @@ func (f *batchSource) batch(ctx context.Context, round param.Round, dst *batch.B
 			return err
 		}
 		have := int64(len(rows.order))
+		// have is less than the window's planned Rows if a stream job's shards have left out bad rows.
 		dst.Append(rows.parts, rows.order[min(from, have):min(to, have)], bias)
 		return nil
 	})
@@ -105,6 +106,8 @@ func (f *batchSource) batch(ctx context.Context, round param.Round, dst *batch.B
 	} else {
 		scratch.builder.Number(dst, bias)
 	}
+	// The seed is for the model's random choices in this batch, so that any trainer that repeats the round makes the
+	// same.
 	dst.Seed = f.plan.Seed(round, f.worker)
 	dst.Round = int64(round)
 	dst.Worker = int(f.worker)
@@ -121,7 +124,8 @@ func (f *batchSource) eachWindow(step int64, each func(n int, from, to int64) er
 	for _, window := range f.windows {
 		rows += window.Rows
 	}
-	// The bounds are relative to the start of the window at hand, so they fall as the loop passes windows.
+	// The bounds are relative to the start of the window at hand, so they fall as the loop passes windows. BatchBounds
+	// returns the positions of the step's batch among all of the worker's rows in the epoch.
 	from, to := f.plan.BatchBounds(step, rows)
 	for n, window := range f.windows {
 		if to <= 0 {

@@ -74,6 +74,7 @@ func (s columnSet) gather(dst, src []float32, width int) {
 		first, members = s.simdGather(dst, src)
 	}
 	for dst = dst[members:]; first < len(s); first += chunkWords {
+		// first counts words, and the positions are relative to the start of that word.
 		positions := s[first:min(len(s), first+chunkWords)].appendPositions(memory[:0])
 		if width == 1 {
 			for i, at := range positions {
@@ -129,6 +130,8 @@ func (v *columnValues) add(other *columnValues, pool *sizedPool[float32]) {
 	parallel.Do(len(starts)-1, len(sum.values), func(task int) {
 		first, end := task*taskWords, min(len(union), (task+1)*taskWords)
 		for s := range slots {
+			// part returns this task's values of slot s. side selects the counts in starts: 0 for v, 1 for other, 2 for
+			// the sum.
 			part := func(of *columnValues, side int) []float32 {
 				return of.slot(s)[starts[task][side]*v.width : starts[task+1][side]*v.width]
 			}

@@ -161,13 +161,14 @@ func (d *fullBatchDriver) run(ctx context.Context) {
 // ended.
 func (d *fullBatchDriver) readResponses(first *activeWorker) (over bool, err error) {
 	if method, ok := d.method().(TeamContributor); ok {
+		// Resume is the method's chance to wait for servers before the round, which Read must not do.
 		if err := method.Resume(first); err != nil {
 			return false, err
 		}
 	}
 	d.host.compute(func() { over, err = d.method().Read(d.group.Front()) })
 	// If worker 0 relays, the others take part only in rounds that are multiples of stride, and would wait forever if
-	// the method ended in another one.
+	// the method ended in another one. stride is the number of rounds in an epoch of such a method, and otherwise 1.
 	if round := d.group.Front().Round(); over && round%d.group.stride != 0 {
 		return false, param.Errorf(param.Invalid, "the training method has ended within an epoch, in round %d", round)
 	}
@@ -181,6 +182,8 @@ func (d *fullBatchDriver) updateMembers() bool {
 	}
 	d.releasing.Store(false)
 	for id, r := range d.workers {
+		// The coordinator may have asked the worker to stop, now or at some round, so that it can move. It is removed
+		// once its last push has been acknowledged, and is reported as Released.
 		if r.ctx.Err() != nil { // nobody waits for its outcome
 			d.drop(GroupMember{ID: id})
 		} else if m := d.group.Member(id); r.leaves(m.Round) {
@@ -206,6 +209,8 @@ func (d *fullBatchDriver) addPending() bool {
 			defer h.mu.Unlock()
 			if d.group.Empty() {
 				h.mu.driver = nil
+				// The store is where a method keeps data between passes. run closes the old one, and the next driver
+				// gets this one.
 				h.store = h.budget.NewStore(h.config.TempDir)
 			}
 			return !d.group.Empty()
@@ -263,7 +268,8 @@ func (d *fullBatchDriver) pull(ctx context.Context) bool {
 			return d.host.ranges.None()
 		}
 		keys := d.method().Keys(round)
-		// The memory budget remembers a refusal, and failure returns it below.
+		// The memory budget remembers a refusal, and failure returns it below. admitRound checks that the round's
+		// values and sums fit into the node's memory.
 		if d.admitRound(keys.keyCount()) != nil {
 			return d.host.ranges.None()
 		}
@@ -288,6 +294,7 @@ func (d *fullBatchDriver) pull(ctx context.Context) bool {
 		select {
 		case r := <-d.replies:
 			for _, member := range d.workers {
+				// waitPhase says whether the time counts as pushing, as waiting for other workers, or as pulling.
 				member.clock.lap(d.group.waitPhase())
 			}
 			if complete, changed := d.handleReply(r); complete || changed {
@@ -326,6 +333,7 @@ func (d *fullBatchDriver) handleReply(r exchange.Reply) (complete, changed bool)
 		return false, changed
 	case r.Request.Push:
 		d.group.Pushed(r.Request)
+		// A member that is to leave may have waited only for this acknowledgement.
 		return false, d.group.HasLeavers()
 	}
 	return d.group.Pulled(r.Request, r.Values), false
@@ -334,6 +342,7 @@ func (d *fullBatchDriver) handleReply(r exchange.Reply) (complete, changed bool)
 // contribute computes the members' contributions on all cores, and pushes their sum. If one fails, the others repeat
 // the round without it.
 func (d *fullBatchDriver) contribute(ctx context.Context, present []*GroupMember) {
+	// A ChunkPuller pulls further parameters after Read, a few chunks at a time. If that fails, the round begins again.
 	if method, ok := d.method().(ChunkPuller); ok && !d.pullChunks(ctx, method, present) {
 		return
 	}
@@ -347,6 +356,7 @@ func (d *fullBatchDriver) contribute(ctx context.Context, present []*GroupMember
 	if !compute(present) {
 		return
 	}
+	// Push returns the requests for the ranges, and advances the Round of each member that has contributed.
 	requests := d.group.Push()
 	// A method may defer computing its part for each range. Complete then computes it, and returns true. Such parts are
 	// sent one by one, so that each travels while the next is computed.
@@ -364,6 +374,7 @@ func (d *fullBatchDriver) contribute(ctx context.Context, present []*GroupMember
 	busy := runs[0].clock.read().Sub(began)
 	d.host.send(ctx, requests, d.replies)
 	for i, r := range runs {
+		// The coordinator compares the busy times of the trainers, to move workers away from slow ones.
 		r.busySoFar += busy
 		// The busy time is published only after an epoch's first round, so that all trainers report the same rounds.
 		if round%d.host.config.Plan.PerEpoch == 0 {
@@ -377,7 +388,8 @@ func (d *fullBatchDriver) contribute(ctx context.Context, present []*GroupMember
 
 // computeTeams adds the contribution of each team to the group, and reports whether all have succeeded.
 func (d *fullBatchDriver) computeTeams(present []*GroupMember) bool {
-	// If the method's sums are Exact in any order, any run of consecutive workers is a team.
+	// If the method's sums are Exact in any order, any run of consecutive workers is a team. Otherwise a team must be a
+	// subtree of the fixed binary tree along which all contributions are added.
 	for _, team := range d.group.Teams(d.host.config.Plan.Job.Method().Exact) {
 		runs := d.assignments(team)
 		x, err := d.method().(TeamContributor).ContributeTeam(runs)
@@ -425,6 +437,7 @@ func (d *fullBatchDriver) computeMembers(present []*GroupMember) bool {
 		d.group.add(present[i], x, joinUnlocked)
 	}
 	var taken atomic.Int64 // members are taken in order, so that few sums wait for their siblings
+	// concurrency is how many members may compute at once, within the node's memory.
 	concurrency := d.concurrency(len(present))
 	end := len(limitLoneMembers(present, max(concurrency, leastLoneMembers)))
 	// The second argument estimates the work, and is so large that every task may get a goroutine.

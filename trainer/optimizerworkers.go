@@ -69,6 +69,7 @@ func NewOptimizerWorkers(h *Host, terms int) FullBatch {
 func (p *optimizerWorkers) Keys(round param.Round) *ColumnPartition {
 	p.isPass = round%2 == 0
 	p.passNumber = int(round / 2)
+	// A pass pulls the keys that the host's rows use. The second round pulls none, and so gets only the attachments.
 	return p.Partition(p.isPass)
 }
 
@@ -90,6 +91,7 @@ func (p *optimizerWorkers) Read(front *Worker) (over bool, err error) {
 			return false, param.Errorf(param.Invalid, "range %d: %w", id, err)
 		}
 	}
+	// TaskIn has left the fold, the stage and the damping packed in one number, which these calls take apart.
 	var stage int
 	p.fold, stage = param.SplitStage(p.fold)
 	stage, p.damping = param.SplitDamping(stage)
@@ -122,6 +124,8 @@ func (p *optimizerWorkers) addOffsets() {
 
 // Prepare implements FullBatch.
 func (p *optimizerWorkers) Prepare(a Assignment) error {
+	// Only the Gibbs sampler's model is a BlockAccumulator. find divides the columns into the groups that its passes
+	// update in turn, once for all of the host's workers.
 	if _, ok := p.Model.(BlockAccumulator); ok {
 		if err := p.groups.find(a.Context(), p.host); err != nil {
 			return err
@@ -135,6 +139,7 @@ func (p *optimizerWorkers) selection(own *workerRowCache) *columnSelection {
 	if p.task.Block() == 0 {
 		return nil
 	}
+	// A worker works out its part of every group once, and selectionIndex tells whose turn it is in this pass.
 	if own.selections == nil {
 		own.selections = p.groups.found.selections(own.columns.decode(), uint32(p.Plan.Train.Columns), p.rows.setOf)
 	}
@@ -144,16 +149,20 @@ func (p *optimizerWorkers) selection(own *workerRowCache) *columnSelection {
 // Contribute implements FullBatch.
 func (p *optimizerWorkers) Contribute(a Assignment) (*Contribution, error) {
 	switch solver := p.Plan.Job.Run.Solver; {
+	// A Damped solver always asks for the exact Hessian, with damping, and for that of all folds in one pass.
 	case p.isPass && solver != nil && solver.Damped:
 		return p.hessianPass(a)
 	case p.isPass:
 		return p.taskPass(a)
 	}
+	// In the second round of a pair, only worker 0 is asked, and pushes the totals to every range.
 	return p.Relay(p.totals), nil
 }
 
 // taskPass is a pass over a worker's rows for the current task.
 func (p *optimizerWorkers) taskPass(a Assignment) (*Contribution, error) {
+	// pass.State is the pulled state, narrowed to the worker's own columns. pass.set has the columns that the worker
+	// pushes, and each of them has Plan.Width keys.
 	pass := p.Begin(a, p.state)
 	d := len(pass.State) / p.host.config.Pulled
 	selection := p.selection(pass.rows)
@@ -275,6 +284,8 @@ func (p *optimizerWorkers) accumulate(pass *SparsePass, data *batch.CSR, keep fu
 	case param.Hessian:
 		return model.(ExactHessian).Hessian(data, keep, state[:d], sums[:d], sums[d:])
 	case param.Diagonal:
+		// The curvatures at this trial point are kept, since the products that follow need them if the point is
+		// accepted.
 		var curvatures []float64
 		if model, ok := model.(HessianMultiplier); ok {
 			curvatures = own.trialCurvatures(model, shard, data)

@@ -23,6 +23,7 @@ func (c *pausableClock) at(now time.Time) time.Time {
 	}
 	gap := now.Sub(c.last)
 	wasPaused := gap > minPause && !c.last.IsZero()
+	// The whole gap is left out, so this clock resumes where it stood at the last call.
 	if wasPaused {
 		c.paused += gap
 	}

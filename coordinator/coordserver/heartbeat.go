@@ -43,6 +43,8 @@ func (p *heartbeatTracker) beat(now time.Time) {
 // to reach and at which the cluster has no node, so that it stops checking them.
 func (x *session) acknowledge(now time.Time, sequence uint64, silent, vacant []string) {
 	x.ackedAt = now
+	// DrainDelayed tells a node that wants to leave that its work cannot move until a computation has ended. UnderLoad
+	// tells it that it has the longer lease of a node under load.
 	ack := &parleyv1.HeartbeatAck{
 		Sequence:     sequence,
 		DrainDelayed: x.drainDelayed,
@@ -60,6 +62,7 @@ func (ms *membership) leaseOf(x *session) time.Duration {
 	if x.underLoad() {
 		return max(ms.config.ServerLease, loadedLease)
 	}
+	// Server says that the node has the role of a parameter server, whether or not it is a trainer too.
 	if x.idle || x.noWorkers && !x.member.Server {
 		return ms.config.ServerLease
 	}
@@ -132,6 +135,8 @@ func (o *overloadMeter) note(now time.Time, silence time.Duration) {
 // bursts of work at the same time, such as all pushes of a round, and without warning. So those that were late are the
 // only evidence that another, which is still silent, has not failed either.
 func (t *sessionTable) overloadExcuses(now time.Time, silence time.Duration) bool {
+	// x.overload is that node's overloadMeter. Two nodes must have been late, each for long enough to excuse this
+	// silence.
 	late := t.filter(func(x *session) bool {
 		return now.Sub(x.overload.ended) <= overloadMemory && silence <= overloadFactor*x.overload.silence
 	})
@@ -148,6 +153,8 @@ func (ms *membership) leaseExpiredLocked(now time.Time, x *session) bool {
 	silent := now.Sub(x.heartbeat.last)
 	outlasts := func(lease time.Duration) bool {
 		lease = ms.expired.extend(x.member.Node, lease)
+		// witnessed says that another node has heard this one within the lease. That excuses at most a minute of
+		// silence.
 		return silent > lease && !x.witnessed(now, lease)
 	}
 	if outlasts(ms.leaseOf(x)) {
@@ -166,7 +173,9 @@ func (x *session) noteHeartbeat(now time.Time, h *parleyv1.Heartbeat) {
 	x.member.Counters = decodeCounters(now, h.GetCounters())
 	x.member.MemoryLimit = h.GetMemoryLimit()
 	x.load.note(x.member, h)
+	// linkBusy says that the node has so much traffic that calls to it may time out, although its link works.
 	x.linkBusy = h.GetLinkBusy()
+	// outOfMemory is no failure yet. It is the likely cause to report if this heartbeat turns out to be the last.
 	x.outOfMemory = nil
 	x.certificateEnds = h.GetCertificateEnds()
 	x.certificateLate = h.GetCertificateLate()

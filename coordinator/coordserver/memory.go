@@ -49,6 +49,7 @@ func (h *memoryHolder) updateLocked() {
 // StopForMemory implements memory.Holder. It fails the job with a shortage, an error that names the node and the other
 // jobs without which this one might have fitted. jobDriver.retryShortageLocked may then return the job to the queue.
 func (h *memoryHolder) StopForMemory(id param.JobID, u memory.Usage) {
+	// u is the guard's measurement of the process, and u.Jobs has the memory that it attributes to each job.
 	err := u.Errorf(h.config.Node, id, 0,
 		"job %s is out of memory on the coordinator %s: it takes about %s, and %v: "+
 			"give the coordinator more memory, or keep fewer columns "+
@@ -57,6 +58,7 @@ func (h *memoryHolder) StopForMemory(id param.JobID, u memory.Usage) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if r := h.jobs.byID[id]; r != nil && r.running() {
+		// stepLocked runs an input of the job's machine, and then handles the orders and events that result from it.
 		h.driver.stepLocked(r, func() { r.machine.Fail(h.nowLocked(), err) })
 	}
 }

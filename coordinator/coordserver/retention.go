@@ -94,6 +94,8 @@ func (rt *retention) expireJobsLocked(now time.Time) {
 		// Removing a job without a model would free none of the bytes.
 		withinLimits := ended <= maxRetainedJobs && (r.modelBytes == 0 || bytes <= keep.Models)
 		mayStay := withinLimits || r.hasOnlyModel() || r.hasOnlyCheckpoint()
+		// over says that the job has ended. A delivery is pending until its first attempt has ended, or after a success
+		// until the job's claim on the output is removed. Such a job stays, however old it is.
 		if !r.over || r.delivery.pending() || mayStay && now.Sub(r.ended) < keep.For {
 			continue
 		}
@@ -137,6 +139,7 @@ func (rt *retention) dropFilesLocked(forget *parleyv1.Forget) {
 // sendForgetLocked has nodes drop the files of a removed job. A job that is resumed shares its checkpoints with the
 // earlier one, so they stay while another job may need them.
 func (rt *retention) sendForgetLocked(forget *parleyv1.Forget, nodes ...*session) {
+	// A job needs them while it runs, or if it has ended early and so may be resumed.
 	needs := func(r *jobRecord) bool {
 		return r.job.Uploads.Checkpoints == forget.GetCheckpoints() && (!r.over || r.outcome.GetFault() != nil)
 	}
@@ -153,6 +156,7 @@ func (rt *retention) sendForgetLocked(forget *parleyv1.Forget, nodes ...*session
 func (t *jobTable) storedByJob(members []*parleyv1.MemberStatus) {
 	owners := map[string]string{}
 	for _, r := range t.all {
+		// A node reports its files under the name of an upload, or under the id of a job.
 		for _, name := range append(r.job.Uploads.Names(), string(r.id)) {
 			owners[name] = string(r.id)
 		}

@@ -36,6 +36,7 @@ func summaryOf(o *parleyv1.Outcome) (s jobSummary) {
 		return s
 	}
 	s.Window = report.Window
+	// Publication is the verdict of run.publish, and is nil for a job without that setting.
 	if p := report.Publication; p != nil {
 		s.Judged = true
 		s.Refusal = p.Refusal
@@ -55,6 +56,7 @@ func windowOf(m *coordinator.Machine) *plan.Window {
 // once its delivery is done, which copies it from the cluster to the job's output. Until then Published stays unset.
 // The status must already reflect that delivery, which shows the job as saving while it is under way.
 func (r *jobRecord) describeSummary(m *parleyv1.JobStatus) {
+	// r.summary is set when the job has ended (r.over). Until then, only its machine knows the window.
 	s := r.summary
 	if !r.over {
 		s.Window = windowOf(r.machine)

@@ -51,6 +51,7 @@ func (m *Model) EvaluateBlockFrom(margins []float64, b *coded.Block, keep func(i
 	multiplier.AddMargins(margins, b.Fields, coded.Vector[float32]{Data: weights, Stride: 1})
 	for i, margin := range margins {
 		if keep(i) {
+			// rest also has the bias and the exposure, which AddMargins leaves out.
 			rest, _ := marginOf(&b.CSR, i, weights)
 			scored.Add(&b.CSR, i, margin+rest)
 		}
@@ -71,6 +72,8 @@ func (m *Model) Predict(dst []float32, rows *batch.CSR, weights []float32) []flo
 // columns that the model does not know.
 func marginOf(rows *batch.CSR, i int, weights []float32) (margin float64, unknown int) {
 	d := len(weights) - 1
+	// Known returns the row's nonzeros in the first d columns. An exposure is the time or size over which a row's count
+	// was observed. With a log link, adding its logarithm makes the prediction proportional to it.
 	index, values, unknown := rows.Known(i, d)
 	margin = linalg.GatherDot(index, values, weights) + float64(weights[d])
 	return linalg.WithExposure(margin, rows.Exposure, i), unknown

@@ -35,6 +35,7 @@ func (m *Model) AddUnfitted(rows *batch.CSR, keep func(i int) bool, into *metric
 	for i := range rows.Rows() {
 		if keep(i) {
 			length := linalg.SumSquares(rows.Values[rows.Offsets[i]:rows.Offsets[i+1]])
+			// length is the row's squared norm, and 0 stands for that of its projection, so all of it counts as error.
 			into.AddProjected(length, 0, batch.Weight(rows.Weights, i))
 		}
 	}

@@ -2,7 +2,8 @@ package optim
 
 // PenaltyFactors has a factor f for each parameter (key) of the state that an update rule or full-batch optimizer is
 // given. The key's L1 penalty is multiplied by f, and its L2 penalty by f², which is the same as penalizing f times its
-// weight. A range looks the factors up in its scaling.Penalty. Without elements, all factors are 1.
+// weight. Training uses standardized features, and the factors make a penalty that is meant for the weights of the raw
+// features apply to the trained ones. A range looks them up in its scaling.Penalty. Without elements, all are 1.
 type PenaltyFactors []float32
 
 // Times returns x times the factor of key i.

@@ -47,6 +47,7 @@ func (s Schedule) At(round int64) float64 {
 	case "cooldown":
 		period := max(1, cmp.Or(s.Every, s.Rounds))
 		left := float64(period-round%period) - 0.5 // the rounds of the period after the middle of this one
+		// 3.6 is 1.2 times 3, so the line meets the plateau when a third of the period is left.
 		return min(1.2, 3.6*left/float64(period))
 	case "step":
 		f := 1.0 // multiplied out, since math.Pow need not have the same bits on all processors

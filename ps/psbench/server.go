@@ -49,6 +49,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	if err := createAll(ranges, setup); err != nil {
 		return err
 	}
+	// setup.Keys has nothing to do with parameters. It names the cluster's keys, for a benchmark with TLS.
 	transport, err := network(ctx, setup.Keys)
 	if err != nil {
 		return err
@@ -66,6 +67,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	var group sync.WaitGroup
 	defer group.Wait()
 	defer cancel(nil)
+	// serveSinks is the receiving end of the raw transfer.
 	group.Go(func() { serveSinks(ctx, copies) })
 	group.Go(func() { // the parent process closes in to stop this one
 		_, _ = io.Copy(io.Discard, in)
@@ -81,6 +83,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 		return err
 	}
 	err = server.Run(ctx)
+	// Any cause other than a plain cancellation is a failure of the replication, of which the parent is told.
 	if cause := context.Cause(ctx); err == nil && !errors.Is(cause, context.Canceled) {
 		return encoder.Encode(serverFailure{cause.Error()})
 	}
@@ -119,6 +122,8 @@ func createAll(s *psserver.Server, o serverSetup) error {
 		}
 		for c := range o.Clients {
 			if o.Copies {
+				// A view numbers the successive replicas of a range. It is constant here, since no replica is ever
+				// replaced.
 				err = s.AdoptReplica(jobOf(k.name, c), view, 0, ps.NewRange(spec))
 			} else {
 				err = s.Create(jobOf(k.name, c), 0, []*ps.Range{ps.NewRange(spec)})

@@ -44,6 +44,8 @@ func Register(r grpc.ServiceRegistrar, s *Server) {
 func (s *Server) Exchange(stream grpc.ServerStream) (err error) {
 	out := newReplyQueue()
 	defer out.queue.Close()
+	// The dispatcher runs the requests for different ranges on goroutines of their own, those of dispatcher.group, and
+	// keeps the order of those for one range.
 	dispatcher := newRangeDispatcher(s, out)
 	defer func() { err = cmp.Or(s.recovered(dispatcher.job(), recover()), err) }()
 	ctx, cancel := context.WithCancelCause(stream.Context())
@@ -58,6 +60,7 @@ func (s *Server) Exchange(stream grpc.ServerStream) (err error) {
 	var frame wire.Frame
 	defer frame.Release()
 	for {
+		// No more is read while over so many bytes of replies are unsent, so a slow client cannot fill the memory.
 		out.wait(ctx, maxReplyQueueBytes)
 		err := stream.RecvMsg(&frame)
 		if errors.Is(err, io.EOF) {
@@ -99,6 +102,7 @@ func (s *Server) handleAll(ctx context.Context, receiver *wire.Receiver, frame *
 	// A small request to a full-batch range can start a long computation, so several in one frame are not small.
 	small := frame.Size() < largeFrameBytes && (n == 1 || !s.hasFullBatch.Load())
 	for range n {
+		// next is the memory for the request at hand. enqueue takes it over.
 		x := dispatcher.next
 		if err := receiver.Request(frame, &x.request); err != nil {
 			return err
@@ -107,6 +111,8 @@ func (s *Server) handleAll(ctx context.Context, receiver *wire.Receiver, frame *
 		if x.hosted == nil {
 			continue
 		}
+		// This goroutine serves the request itself if no range has queued work, and the request is small or is for the
+		// same range as the last one.
 		if dispatcher.runInline(small) {
 			s.handle(x, dispatcher.out)
 			*x = rangeRequest{} // drop its references
@@ -129,6 +135,7 @@ type rangeRequest struct {
 // fails, it replies to the request and returns nil. It also returns nil for a piece, which is only kept.
 func (s *Server) admit(receiver *wire.Receiver, r *wire.Request, out *replyQueue) *hostedRange {
 	refuse := responseTarget{out: out, id: r.ID, hold: r.Hold()}.reject
+	// r.Job includes the job's token, which only the nodes that work on the job know.
 	h, err := s.authorizedRange(r.Job, r.Range)
 	unknown := false
 	if err == nil {
@@ -136,6 +143,7 @@ func (s *Server) admit(receiver *wire.Receiver, r *wire.Request, out *replyQueue
 	}
 	switch {
 	case err != nil:
+		// Forget drops the pieces that were sent ahead for this range, or later ones would continue the wrong values.
 		receiver.Forget(r)
 		refuse(err)
 	case unknown || !receiver.Join(r): // the key list or earlier pieces are missing, so the client must send it whole
@@ -156,6 +164,7 @@ func (s *Server) handle(x *rangeRequest, out *replyQueue) {
 		s.serveRequest(x, out)
 		return
 	}
+	// Without the memory, admitPush evicts the job from this server, and serveRequest then rejects the push.
 	s.admitPush(x)
 	// This is a generous estimate in bytes, which only decides how soon the guard measures the memory again.
 	buffers := growthPerValue * int64(len(x.request.Values))
@@ -179,6 +188,7 @@ func (s *Server) serveRequest(x *rangeRequest, out *replyQueue) (grown int64) {
 	}()
 	w := responseTarget{out: out, id: r.ID, encoding: r.Encoding, hold: r.Hold()}
 	switch {
+	// unavailable is the error for all requests while the range is moving, or after it was dropped.
 	case h.mu.unavailable != nil:
 		w.reject(h.mu.unavailable)
 	// A range that has just moved here answers nothing until its new replica has caught up.
@@ -192,6 +202,7 @@ func (s *Server) serveRequest(x *rangeRequest, out *replyQueue) (grown int64) {
 		return h.accountLocked()
 	default:
 		ticket := ps.PullTicket(s.lastTicket.Add(1))
+		// Lend lets the range respond with shared memory instead of a copy, and Alloc takes any copy from a pool.
 		h.mu.waiting[ticket] = w
 		h.respondLocked(h.mu.core.Pull(ps.Pull{
 			Worker:  r.Worker,
@@ -257,6 +268,7 @@ func (h *hostedRange) pushLocked(r *wire.Request, out *replyQueue) {
 	id := r.ID
 	round := r.Round
 	answers, err := h.mu.core.Push(contributionOf(r))
+	// The server's status reads the progress from a published copy, so that a heartbeat need not wait for the lock.
 	h.publishProgressLocked()
 	h.replicateLocked()
 	if err != nil || h.mu.replica == nil || h.passPushLocked(round, id, out) {
@@ -275,6 +287,7 @@ func (h *hostedRange) respondLocked(answers []ps.PullResponse) {
 			continue
 		}
 		delete(h.mu.waiting, a.Ticket)
+		// The worker has sent this pull again over a newer connection, and the reply goes there.
 		if a.Superseded {
 			w.hold.Release()
 			continue
@@ -293,6 +306,7 @@ func (w responseTarget) respond(a ps.PullResponse) {
 		w.reject(a.Err)
 		return
 	}
+	// Home gets the values back once they are sent: the pool of buffers, or the range if it has lent them.
 	r := wire.Reply{ID: w.id, Encoding: w.encoding, Values: a.Values, Home: &wire.Buffers}
 	if a.Done != nil {
 		r.Home = wire.ReleaseFunc(a.Done)

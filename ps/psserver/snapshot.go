@@ -37,6 +37,7 @@ func (s *Server) Snapshot(job param.JobID, since map[param.RangeID]param.Version
 	for _, h := range all {
 		h.locked(func() { copies += h.mu.core.FreezeBytes() })
 	}
+	// The error is Full if the copies would not fit. Nothing is scheduled then.
 	if err := s.CheckMemory(job, copies); err != nil {
 		return false, err
 	}

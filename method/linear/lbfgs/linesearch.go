@@ -7,9 +7,10 @@ import (
 	"parley/method/linear/newton"
 )
 
-// This file has the line search of L-BFGS. The solver of each range (quasinewton or gam) has an identical copy. It
-// calls Begin and SetTrial when a Recursion has computed a direction. After the workers' pass over the rows, it calls
-// Rejects, and then Backtrack or End.
+// This file has the line search of L-BFGS. The solver of each range (quasinewton or gam) has a LineSearch, and all of
+// them go through the same states. A Recursion is the two-loop recursion, which computes a direction from the history
+// of recent steps. The solver then calls Begin and SetTrial. After the workers' pass over the rows, it calls Rejects,
+// and then Backtrack or End.
 //
 // The accepted point (SlotPoint) is the best weights so far, and the trial point (SlotTrial) is those that the next
 // pass evaluates. A slot is a vector with a float for each parameter, and a Block is some adjacent parameters of the
@@ -44,7 +45,8 @@ type LineSearch struct {
 // NewLineSearch returns the state before the first pass.
 func NewLineSearch() LineSearch { return LineSearch{Reach: 1} }
 
-// Begin starts a search along the direction that a recursion has just computed.
+// Begin starts a search along the direction that a recursion has just computed. r.Scale is the factor of the
+// recursion's initial inverse Hessian. The recursion leaves it out of SlotWork, so the full step has that length.
 func (l *LineSearch) Begin(r *Recursion) { l.StepLength = l.Reach * r.Scale }
 
 // Stepped reports whether the trial point is a step away from the accepted point.
@@ -60,14 +62,16 @@ func (l *LineSearch) SetTrial(b Block) {
 }
 
 // Rejects reports whether a step fails the Armijo condition. change is what it has changed the objective by, and may be
-// NaN. slope is the change that the gradient predicts, which is the total of Slope over all blocks.
+// NaN. slope is the change that the gradient predicts, which is its dot product with the step, and so is negative.
 func (l *LineSearch) Rejects(change, slope float64) bool {
 	return l.Stepped() && !(change < min(0, armijo*slope))
 }
 
 // Backtrack shortens a rejected step, to the minimum of the parabola that fits change and slope, but to between 0.1 and
 // 0.5 of its length. The search fails after maxBacktracks tries, or once the predicted and the observed change are both
-// negligible. It then drops the recursion's history, and returns to the accepted point.
+// negligible. It then drops the recursion's history, and returns to the accepted point. If the solver goes on, the next
+// pass evaluates that point again, Rejects is false, and End resets the count. negligible is in the objective's units,
+// such as its rounding error.
 func (l *LineSearch) Backtrack(r *Recursion, change, slope, negligible float64) (failed bool) {
 	factor := newton.Shortening(change, slope)
 	l.StepLength *= factor

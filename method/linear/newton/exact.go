@@ -35,8 +35,10 @@ func (g *GLM) gatherExact(sums []float32, loss, weight float64) {
 	g.loss = loss
 	g.weight = max(weight, math.SmallestNonzeroFloat64)
 	scale := 1 / g.weight
+	// With these last arguments, MeanGradient adds no penalty, and only multiplies the sums by scale.
 	g.MeanGradient(g.Slot(slotProduct), sums, scale, nil, 0)
 	g.MeanGradient(g.State[slotExact*g.Keys:][:g.Keys*g.Keys], sums[g.Keys:], scale, nil, 0)
+	// g.Penalty() is the current L2 strength, and Round converts to float32.
 	linalg.Round(g.Slot(slotResidual), g.penalizedGradient(g.Penalty()))
 }
 
@@ -74,7 +76,11 @@ func (g *GLM) stepExactly(totals []float64) {
 	// Damping shortens the step, so decrease may underestimate what is left to gain. If the damping dominates the
 	// Hessian, that can be as much as the geometric mean of the two.
 	left := max(decrease, math.Sqrt(decrease*g.damping))
+	// converged requires that left is negligible, and in the final fit also that the gradient of the biases is, so that
+	// the mean prediction matches the mean label.
 	near := g.converged(left, totals[termBiases])
+	// This holds only if the job leaves the L2 strength to the criterion, and little is left to gain with the present
+	// one. Another strength moves the optimum, so the step is solved again.
 	if g.shouldSelectPenalty(left) {
 		changed := g.selectPenalty(totals)
 		if changed {
@@ -85,6 +91,7 @@ func (g *GLM) stepExactly(totals []float64) {
 	g.predicted = -decrease
 	g.lowerDamping()
 	if near {
+		// The fit has converged. Otherwise the line search makes the step the next trial point.
 		g.end()
 		return
 	}
@@ -138,6 +145,8 @@ func (g *GLM) solve(l2 float64) float64 {
 				*at = 1
 			}
 		}
+		// Factor replaces the matrix by its Cholesky factor L. It lists the columns whose pivots are not clearly
+		// positive, and the matrix is then tried again with a larger margin.
 		dependent := linalg.LowerTriangle(factor, n).Factor(hessianJitter / 4)
 		if dependent != nil {
 			continue
@@ -155,6 +164,7 @@ func (g *GLM) solve(l2 float64) float64 {
 				ofPenalty += float64(g.Factors.SquareTimes(i, l2) * float64(x*x))
 			}
 		}
+		// A Newton step lowers a quadratic by half of the curvature along it.
 		if !(curvature < ofPenalty/2) {
 			return curvature / 2
 		}

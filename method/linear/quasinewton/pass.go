@@ -69,6 +69,7 @@ func (w *workers) newPass(worker param.Worker, weights []float32, places func(co
 	if w.task.measuresGram() {
 		p.sampler.gram = w.Sums(packedGramSize(len(m.Head)))
 		p.sampler.n = len(m.Head)
+		// places has, for each of the worker's columns, 1 plus its index in the head, or 0 if it is not in the head.
 		p.sampler.places = make([]int16, len(weights)/m.Outputs)
 		for i, at := range places(m.Head) {
 			if at >= 0 {
@@ -76,6 +77,8 @@ func (w *workers) newPass(worker param.Worker, weights []float32, places func(co
 			}
 		}
 	}
+	// Each range has its part of some sums over the parameters, such as the slope of the step, and w.totals has added
+	// the parts. Only worker 0 pushes them back, so that they count once in the sum of all contributions.
 	if worker == 0 { // it relays the totals of the ranges' sums about the trial point
 		copy(p.trial[:], w.totals)
 	}
@@ -96,6 +99,8 @@ const chunkRows = 1024
 func (p *pass) add(b *coded.Block) {
 	p.block = b
 	p.fieldPass = nil
+	// A fieldPass takes one output at a time. Beyond maxCodedOutputs, a matrix product over all outputs is faster.
+	// addMatrix sets p.matrix, and calls addChunk too.
 	if len(b.Fields) > 0 && p.method.Outputs > maxCodedOutputs {
 		p.addMatrix(b)
 		return
@@ -117,6 +122,7 @@ func (p *pass) addChunk(rows *batch.CSR, c chunk) {
 	outputs := p.method.Outputs
 	columns := len(p.weights)/outputs - 1
 	p.setMargins(rows, columns)
+	// DeriveAll computes each row's loss and second derivatives, and replaces its margins by the first derivatives.
 	p.model.DeriveAll(p.losses, p.gradients, p.hessians, p.labels)
 	p.validate(rows, len(c.trained))
 	if outputs == 1 && rows.Weights == nil {
@@ -129,6 +135,8 @@ func (p *pass) addChunk(rows *batch.CSR, c chunk) {
 		scatter(p.sums, index, values, p.gradients[at*outputs:][:outputs])
 	}
 	if p.fieldPass != nil {
+		// The chunk's margins are no longer needed, so their memory keeps the derivatives, with 0 for rows that are not
+		// trained on. fieldPass.finish multiplies them by the fields, once for the whole block.
 		p.fieldPass.store(p.fieldPass.margins, p.gradients, c)
 	}
 	if p.matrix != nil {
@@ -147,6 +155,8 @@ func (p *pass) addWeighted(rows *batch.CSR, trained []int) {
 		gradient := p.gradients[at*outputs:][:outputs]
 		p.loss += float64(weight * p.losses[at])
 		p.weight += weight
+		// trainedWeights shows which classes have no training rows, and so must not count in the validation loss.
+		// squaredGradients over the curvature of the bias estimates the noise of the labels (the dispersion).
 		p.trainedWeights[p.classOf(at)] += weight
 		p.squaredGradients += float64(weight * gradient[0] * gradient[0])
 		hessians := p.hessians[at*outputs:][:outputs]
@@ -198,6 +208,8 @@ func (p *pass) classOf(at int) (k int) {
 // penalty.
 func (p *pass) validate(rows *batch.CSR, from int) {
 	p.nullLosses = buffer.Resize(p.nullLosses, len(p.validating))
+	// MaxExcess is 0 if losses are not capped. p.clipped sums what the cap removes, so that the ranges know the full
+	// loss too.
 	limit := p.method.MaxExcess
 	null := p.nullLosses
 	if limit > 0 {
@@ -319,6 +331,7 @@ func (p *pass) contribution(own *trainer.SparsePass) *trainer.Contribution {
 	if !finite {
 		p.loss = trainer.OverflowLoss
 	}
+	// These fields are the scalars of passSums, which follow the gradient. They are not the fields of a coded block.
 	c.Append(p.fields().Append(nil))
 	return c
 }

@@ -38,12 +38,16 @@ const (
 // partialSums returns the range's sums for the current round (linalg.TreeSum.Append). They are valid until the next
 // call. panel is needed only in phase 0 of an update.
 func (t *rangeState) partialSums(panel []float32) []float64 {
+	// position is how far the method has come, with its stage and the size of V. It is the same on all ranges.
 	terms := t.method.sumCount(t.position, t.phase())
 	t.tree.Reset(terms)
+	// Leaves and tasks are numbered over the rows of all ranges. The loop takes pending tasks at a time, from the task
+	// with the number from on.
 	first, end := t.firstRow/leafRows, (t.firstRow+t.rows+leafRows-1)/leafRows
 	pending := min(maxPendingSums, max(2, maxPendingTerms/terms))
 	for from := first / leavesPerTask; from*leavesPerTask < end; from += pending {
 		n := min(pending, (end+leavesPerTask-1)/leavesPerTask-from)
+		// The second argument estimates the work, so that a small one stays on one core.
 		parallel.Do(n, n*leavesPerTask*leafRows*terms/8, func(i int) {
 			s := t.scratch.Get().(*leafScratch)
 			defer t.scratch.Put(s)
@@ -82,6 +86,8 @@ func (t *rangeState) addTerms(s *leafScratch, panel []float32, lo, hi int) {
 		return
 	}
 	s.w = linalg.AppendDoubles(s.w[:0], t.work[lo*b:hi*b])
+	// terms has a b×b matrix for each block of V that W is orthogonalized against, and then one for WᵀW. So its length
+	// tells how many of the last blocks these are, which in phase 2 is all of them.
 	if t.phase() == 1 || t.illConditioned { // the terms are those of the last blocks, and of W
 		for i := t.m/b - (len(terms)/square - 1); i < t.m/b; i++ {
 			linalg.AddMulTransposed(terms[:square], t.block(i, lo, hi), b, b, s.w, b)
@@ -104,6 +110,8 @@ func (t *rangeState) addMeasured(s *leafScratch, lo, hi int) {
 	k := t.method.Topics
 	terms := s.terms
 	if t.phase() == 2 {
+		// Phase 2 has sums only if worker 0 has asked to examine X, to see whether combinations of its columns are
+		// better.
 		x := t.vectors[lo*k : hi*k]
 		s.w = linalg.AppendDoubles(s.w[:0], x)
 		linalg.AddMulTransposed(terms[:k*k], x, k, k, s.w, k)
@@ -112,6 +120,8 @@ func (t *rangeState) addMeasured(s *leafScratch, lo, hi int) {
 		linalg.AddMulTransposed(terms[2*k*k:], s.w, k, k, s.w, k)
 		return
 	}
+	// The first three give each topic's singular value and residual. The sign of a singular vector is arbitrary, and
+	// the sum of cubes picks the one that makes its heaviest elements positive.
 	xx := terms[:k]
 	xw := terms[k : 2*k]
 	ww := terms[2*k : 3*k]
@@ -137,6 +147,8 @@ func mergeSums(terms int, attachments [][]float32) (totals []float64, rest []flo
 	var parts []float64
 	for id, words := range attachments {
 		var n int
+		// An attachment begins with n, the number of float64s in its partial sums. Cut decodes that, and returns the
+		// rest.
 		words, err := record.Fields{&n}.Cut(words)
 		if err != nil || n < 0 || n > len(words)/2 {
 			return nil, nil, param.Errorf(param.Invalid, "range %d: the response has too few partial sums", id)
