@@ -23,8 +23,8 @@ import (
 	"parley/internal/param"
 )
 
-// takePeriodic begins a checkpoint if one is due, at a version no later than target. If the job was asked to stop and
-// its final checkpoint has ended, it stops the job.
+// takePeriodic begins a checkpoint if one is due, at a version no later than target, the round at which the workers
+// will next halt. If the job was asked to stop and its final checkpoint has ended, it stops the job.
 func (b *checkpointer) takePeriodic(target param.Round) {
 	// A checkpoint that was scheduled beyond the round at which the method has converged would never be written.
 	b.dropUnreachable(target)
@@ -67,6 +67,8 @@ func (b *checkpointer) begin(until param.Version) {
 		return
 	}
 	version := min(ahead+param.Version(b.lead()), until)
+	// If the last checkpoint has this version already, it counts as taken now. The next one is due an interval after
+	// lastEnded, and the status shows the time since savedUntil as unsaved work.
 	if last != nil && last.Version >= version {
 		b.lastEnded = b.now
 		b.savedUntil = b.now
@@ -96,7 +98,8 @@ func (b *checkpointer) beginAt(version param.Version) {
 
 // lead returns how many rounds ahead of the fastest range to schedule a checkpoint, so that no range has passed its
 // version when the order arrives. It is half a second of training, because the known versions come from heartbeats and
-// are up to 250 ms old.
+// are up to 250 ms old. minLead is 0, unless a range has passed the version of an attempt since the last complete
+// checkpoint.
 func (b *checkpointer) lead() param.Round {
 	return max(param.Round(b.rate.perSecond(b.now, b.ranges.version())/2), b.minLead)
 }
@@ -132,7 +135,8 @@ func (s SnapshotResponse) apply(m *Machine, from *member) {
 	switch {
 	case s.Err != nil:
 		b.abort(m.errorAt(from.Node, s.Err))
-	case s.Passed: // try again at once, with more than twice the lead
+	// A range was already beyond the version. The checkpoint is tried again at once, with more than twice the lead.
+	case s.Passed:
 		b.running = nil
 		b.minLead = 2*b.lead() + 1
 	// The response lacks a range that the server has now, so it is from before a move.
@@ -176,10 +180,12 @@ func (c CommitCheckpointResponse) apply(m *Machine, from *member) {
 	}
 	b.lastEnded = m.now
 	b.savedUntil = s.began
-	// heldFor returns the time since s.reached, which it first sets to now if that is still zero.
+	// s.reached is when all ranges were first seen at the version, so this is the time that writing took. heldFor
+	// returns the time since then, and 0 if checkWrite has not yet set it.
 	b.lastDuration = heldFor(&s.reached, true, m.now)
 	b.minLead = 0
 	b.lastError = ""
+	// Unreplicated says why a file that the nodes hold lacks its second copy. That is logged only when it begins.
 	if c.Unreplicated != "" && !b.unreplicated {
 		b.logf("failure", from.Node, "the checkpoints may not survive the loss of a machine: %s", c.Unreplicated)
 	}
@@ -222,8 +228,8 @@ func (m *Machine) RequestCheckpoint(now time.Time) {
 func (m *Machine) CheckpointPending() bool { return m.checkpoints.pending() }
 
 // Stop ends the job on request. If the job has trained, it first makes a last checkpoint, for which it waits up to
-// StopTimeout. A second call ends the job at once. If a checkpoint is not possible, as in a trial or during a takeover,
-// the first call does.
+// StopTimeout. A second call ends the job at once. The first call does so if a checkpoint is not possible, as in a
+// trial, or during a takeover, in which a new coordinator waits for the nodes to reconnect.
 func (m *Machine) Stop(now time.Time, reason string) {
 	m.now = now
 	if m.over() {
@@ -260,6 +266,7 @@ func (m *Machine) Resume() { m.checkpoints.resume = true }
 // again, only the version is known. A job is requeued when the driver returns it to the queue, and it searches the
 // location when a server writes the probe file there.
 func (m *Machine) Newest() *Checkpoint {
+	// resumedFrom is the version that a resumed job began with, and otherwise 0.
 	if b := m.checkpoints; b.newest() == nil && b.resumedFrom > 0 && !b.probeWritten {
 		return &Checkpoint{Version: b.resumedFrom}
 	}

@@ -68,7 +68,8 @@ func (c *usageSeries) cover(end time.Duration) {
 	}
 }
 
-// add spreads the usage between two times of the job over the intervals. rate is per second.
+// add spreads the usage between two times of the job over the intervals. rate is per second. usage.add adds a multiple
+// of its first argument.
 func (c *usageSeries) add(rate usage, from, to time.Duration) {
 	c.cover(to)
 	for step := c.step(); from < to && from/step < maxIntervals; {
@@ -92,6 +93,7 @@ func (c *usageSeries) at(interval int) usage {
 
 // lanes returns the lanes of the processes that this coordinator has measured.
 func (m *usageMeter) lanes() (l Lanes) {
+	// These are copies, sorted by name, so merging their intervals leaves the meter as it is.
 	all, now := m.measuredProcesses()
 	for i := range all {
 		// Covering the same time gives the intervals of all processes the same length.
@@ -101,9 +103,10 @@ func (m *usageMeter) lanes() (l Lanes) {
 	}
 	working := map[param.NodeID]float64{} // seconds
 	for interval := range maxIntervals {
+		// The 0 says that nothing is known of the busiest process beyond its processor time.
 		for i, split := range splitTime(all, func(p *processUse) usage { return p.series.at(interval) }, 0) {
 			lane := &l.Nodes[i]
-			if split.present == 0 {
+			if split.present == 0 { // the process was not a member of the job in this interval
 				continue
 			}
 			if lane.Percents == nil {

@@ -34,7 +34,8 @@ type Member struct {
 	Cores float64
 	// Home says that this is the coordinator's own node.
 	Home bool
-	// OtherRules says that the node runs a release with another job.RunRules than the coordinator's. It gets no work.
+	// OtherRules says that the node runs a release whose arithmetic, division of work or messages differ from the
+	// coordinator's (job.RunRules is their version). It gets no work.
 	OtherRules bool
 	// Counters has the processor time and the network bytes of its process, as of its last heartbeat.
 	Counters Counters
@@ -102,9 +103,9 @@ type Order struct {
 // StreamOrder is an order that only stream jobs have. The response is StreamResponse.
 type StreamOrder struct {
 	streamjob.Order
-	// Save describes the model that the order Stage writes. Otherwise it is nil.
+	// Save describes the model that the order Stage has a server write to its data directory. Otherwise it is nil.
 	Save *SaveModelOrder
-	// Result is the input of the report that the order Install writes. Otherwise it is nil.
+	// Result is the input of the report for the order Install, which publishes the staged model. Otherwise it is nil.
 	Result *Result
 }
 
@@ -199,7 +200,9 @@ type ReplicateOrder struct {
 	To string
 	// View tells this replica from earlier ones of the same range.
 	View param.ReplicaView
-	// Whole says that the range has just moved to this server, and has served no worker there yet.
+	// Whole says that the range has just moved to this server, and has served no worker there yet. It then rejects
+	// requests until the replica has caught up, and the replica also gets the previous version, so that it can take
+	// over at once.
 	Whole bool
 	// Forget is set in the order to the server that holds the replica.
 	Forget bool
@@ -293,7 +296,8 @@ type EndJobOrder struct {
 	// Refit says that it does so as the second fit of data.refit, so earlier orders that have not been sent are
 	// obsolete.
 	Refit bool
-	// Disowned says that the job goes on without this node.
+	// Disowned says that the job goes on without this node, which was unreachable or taken for lost. The node therefore
+	// leaves the probe file in place.
 	Disowned bool
 	// DonePlan is the hash of the plan of a job or first fit that is done. One server gets it, and marks the job's
 	// checkpoints as those of a finished job.

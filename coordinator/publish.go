@@ -5,17 +5,13 @@ package coordinator
 // has a server write the model and install it as the next version. streamgate.go has further checks.
 //
 // The versions here are the numbered models in the job's output, and not those of ranges. Each row of a stream is
-// scored before it is learned from, which gives the progressive metrics. The publisher reads the job's position from
-// its streamRun:
-//   - learned.Round and learned.Total count the rounds and the rows that the ranges have learned, and until is the end
-//     of the rounds that were started. rows() adds the rows of a version from whose weights a rollback has restarted.
-//   - learned.recent has the progressive metrics of the latest closed windows of rows, and closeWindow closes the
-//     current one.
-//   - pending returns the segments that are cut, but not fully learned. The job has caught up if there are none.
-//   - Lineage identifies the line of models since the last start from scratch or rollback, by the time when it began.
-//   - failure is an error with which the job will end once its model is saved. Likewise, checkpoints.stopReason is set
-//     if a user has asked it to stop.
-//   - ask sends an order, and returns a request that stays open until the response arrives.
+// scored before it is learned from, which gives the progressive metrics. In the job's streamRun, learned.Round and
+// learned.Total count the rounds and the rows that the ranges have learned.
+//
+// A rollback here is the user's command parley model rollback, and not the recovery from a failure. It makes an earlier
+// version current, and the next job trains on from that version. If only the weights of that version are left, the
+// ranges start from them and count from 0 again. streamRun.rows then includes the version's rows, and
+// learned.Total.Rows does not. Otherwise the two are equal.
 
 import (
 	"fmt"
@@ -137,6 +133,7 @@ func (p *publisher) advance(final bool) {
 		}
 	}
 	if p.stage == testingModel && !p.request.open() {
+		// ask sends the order, and its request stays open until the response arrives.
 		if trainers := p.placement.trainers(); len(trainers) > 0 {
 			p.request = p.run.ask(trainers[0], StreamOrder{Order: streamjob.Order{Test: true}})
 		}
@@ -155,6 +152,7 @@ const maxPublishDelay = 2 * time.Second
 func (p *publisher) isDue() bool {
 	s := p.run
 	late := p.now.Sub(p.due)
+	// The job has caught up when no segment is pending, that is, cut from the stream but not fully learned.
 	return s.learned.Total.Rows > p.checkedRows && late >= 0 &&
 		(len(s.pending()) == 0 || late >= min(maxPublishDelay, p.job.Run.Publish.Interval()/2))
 }
@@ -167,20 +165,27 @@ func (p *publisher) begin() {
 		p.endStream()
 		return
 	}
+	// A window is the rows since the last one was closed. Closing it records its metrics and its drift from the head of
+	// the stream, and lets its rows count in the check below.
 	s.learned.closeWindow(p.now, &s.drift)
 	p.began = p.now
 	p.due = p.now.Add(p.job.Run.Publish.Interval())
 	p.stage = testingModel
+	// The servers are asked for the versions and row counts that checkpointAndStage needs, ahead of their heartbeats.
 	p.ranges.poll()
 	if p.job.Data.Test == nil {
+		// recent sums the scores of the latest closed windows, which have at least minGateRows (500) rows once there
+		// are so many. withThreshold counts a classifier's predicted classes at the decision threshold that
+		// model.threshold asks for, so that metrics such as precision are not those of the default 0.5.
 		p.checkRequirements(withThreshold(p.job, plan.SetTrain, s.learned.recent()))
 	}
 }
 
 // checkRequirements decides whether the model is published. A job that has reached its end publishes even a model that
-// fails, unless run.publish.always is false.
+// fails, unless run.publish.always is false, which is what GatesLastModel reports.
 func (p *publisher) checkRequirements(scores *metric.Summary) {
 	s := p.run
+	// A job that runs until it is stopped (run.until: forever) has no final report for its warnings, so it logs them.
 	if p.isEndless() {
 		p.announceWarnings()
 	}
@@ -188,14 +193,17 @@ func (p *publisher) checkRequirements(scores *metric.Summary) {
 	p.stage = checkpointing
 	p.withhold = false
 	p.refusal = ""
+	// Lineage is the time of the last start from scratch or rollback, and so identifies this line of models.
 	p.candidate = artifact.StreamVersion{Began: s.Lineage, Rows: s.rows(), Metrics: metricsOf(scores)}
 	err := p.job.Run.Publish.Requirements().Check(p.candidate.Metrics)
-	// The weights that parley model rollback has restored pass too, as long as no row has scored them.
+	// Weights that a rollback has restored pass too if there is neither a new row nor test data to judge them by.
 	if err == nil || s.learned.Total.Rows == 0 && p.test == nil {
 		p.checkAdaptation()
 		return
 	}
 	p.refusal = err.Error()
+	// The exception for the last model does not hold if a user has asked the job to stop (stopReason), or if it is
+	// ending with an error (failure).
 	if p.final && p.checkpoints.stopReason == "" && s.failure == nil && !p.job.Run.Publish.GatesLastModel() {
 		return
 	}
@@ -229,19 +237,20 @@ func (p *publisher) emitPublication(text string, metrics map[string]float64) {
 func (p *publisher) checkpointAndStage() {
 	s := p.run
 	b := p.checkpoints
-	// This begins a checkpoint if one is needed, and reports whether the newest one has all that was learned.
+	// This begins a checkpoint, whether or not one is due, unless the newest one has all that was learned. saved
+	// reports the latter.
 	saved := p.run.checkpoint(true)
 	if !saved && b.lastError != "" && b.running == nil && b.lastEnded.After(p.began) {
 		p.retryLater(fmt.Errorf("checkpoint: %s", b.lastError))
 		return
 	}
-	// A server can collect the model only when all ranges have applied the last round, and none is moving or failing
-	// over.
+	// A server can collect the model only when all ranges have applied the rounds that were started, which end at
+	// s.until, and none is moving or failing over to its replica (anyPromoting).
 	if !saved || p.ranges.moving != nil || s.learned.Round > 0 && !p.ranges.settledAt(s.until) ||
 		p.ranges.anyPromoting() {
 		return
 	}
-	if !p.ranges.verifyRows(s.learned.Total.Rows) {
+	if !p.ranges.verifyRows(s.learned.Total.Rows) { // a range has another count, and verifyRows has failed the job
 		return
 	}
 	if p.withhold {
@@ -250,6 +259,7 @@ func (p *publisher) checkpointAndStage() {
 		p.endStream()
 		return
 	}
+	// record gives the modelSaver the scores from which it takes the model's metrics and decision threshold.
 	p.model.record(p.summaries())
 	p.stage = staging
 	p.rows = s.learned.Total.Rows
@@ -292,7 +302,8 @@ func (p *publisher) handle(from *member, r StreamResponse, current func() Result
 	}
 }
 
-// published records that the candidate is installed as a version, and ends the job if that was its last one.
+// published records that the candidate is installed as a version, and ends the job if that was its last one. version is
+// 0 if the server has found a newer model published already, and the list of versions then stays as it is.
 func (p *publisher) published(version int) {
 	p.stage = notPublishing
 	p.checkedRows = p.rows
@@ -364,6 +375,8 @@ func (p *publisher) endStream() {
 		p.fail(param.Errorf(param.Invalid, "data.train: all %d rows of the stream are bad, so nothing was learned: "+
 			"see quarantine.jsonl in the output", s.learned.Total.Bad))
 	default:
+		// Nothing is left to evaluate, so that phase only marks the time at which training has ended. The model is
+		// saved as that of one epoch, since a stream is read once.
 		p.enter(Evaluating)
 		p.enter(Saving)
 		p.model.save(1)

@@ -224,7 +224,7 @@ type NodeProgress struct {
 	Workers []WorkerStatus
 	// Ranges are those that it serves.
 	Ranges []RangeStatus
-	// Store says why the node waits for a store of data, or is "".
+	// Store says why the node waits for an object store or a similar service, or is "".
 	Store string
 	// Err says why the node has given up its work on the job, such as a lack of memory. Otherwise it is nil.
 	Err error

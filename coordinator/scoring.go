@@ -69,6 +69,7 @@ func (t *scoringWorkflow) advance() {
 		t.enter(Scoring)
 	}
 	if t.phase != Scoring {
+		// await reports whether the job has a trainer, without which the scan waits.
 		if t.scan.await(isTrainer) {
 			t.scan.advance(t.placement)
 		}
@@ -83,6 +84,7 @@ func (t *scoringWorkflow) advance() {
 	if t.planning {
 		input.Results = t.results
 	}
+	// The readers are the trainers that the job may use. Each gets its units in an order that this function makes.
 	t.units.distribute(t.placement.readers(), func(list []plan.Unit) Order { return Order{Fit: list, Task: input} })
 }
 
@@ -109,6 +111,7 @@ func (t *scoringWorkflow) finishUnit(u plan.Unit, from param.NodeID, result []by
 	}
 	t.units.reset()
 	for i := range next.Units {
+		// The last argument is the size. Units that have one are dealt to the trainers in runs of neighbours.
 		t.units.push(plan.SetPass, i, 1)
 	}
 }
@@ -128,6 +131,7 @@ func (t *scoringWorkflow) waitsFor() (owner, why string) {
 	default:
 		why = "combines the results"
 	}
+	// If no trainer has a unit, orTrainer says that the job waits for a trainer instead.
 	return orTrainer(t.units.readers(), why)
 }
 
@@ -137,6 +141,7 @@ func (m *Machine) TaskResult() []byte { return m.flow.(*scoringWorkflow).pass.St
 // tick measures the pace of the current pass, which starts anew with each pass.
 func (t *scoringWorkflow) tick() {
 	if t.planning {
+		// A pace starts anew when the amount of work done falls.
 		t.pace.note(t.now, 0)
 	} else if t.phase == Scoring {
 		t.pace.note(t.now, float64(t.pass.Units-t.left))

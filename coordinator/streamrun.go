@@ -55,7 +55,8 @@ type streamRun struct {
 // StreamState is what a coordinator persists of a stream job. The checkpoints have the rest.
 type StreamState struct {
 	// Lineage identifies the model's line of checkpoints by the time at which it began, from scratch or by a rollback.
-	// The job does not continue from checkpoints of another lineage.
+	// The job does not continue from checkpoints of another lineage. A rollback here is the user's command parley model
+	// rollback, which returns to an earlier published model, and not the recovery from a failure.
 	Lineage time.Time `json:",omitzero"`
 	// Restart says that the job ignores the checkpoints of earlier jobs.
 	Restart bool `json:",omitempty"`
@@ -112,7 +113,9 @@ func (s *streamRun) restore(mark streamMark) {
 	at := slices.IndexFunc(s.Log, func(e logEntry) bool {
 		return e.Number == s.learned.Segment && e.Follows == s.learned.Hash
 	})
-	// A segment that the checkpoint has begun must come next, whether or not the log still has it.
+	// A segment that the checkpoint has begun must come next, whether or not the log still has it. The Digest, a hash
+	// of its rows, tells whether the log's segment of that number is the same one. A log that does not continue the
+	// checkpoint is dropped.
 	switch e := s.learned.Entry; {
 	case at >= 0 && (e == nil || e.Digest == s.Log[at].Digest):
 		s.Log = s.Log[at:]
@@ -123,7 +126,8 @@ func (s *streamRun) restore(mark streamMark) {
 	}
 }
 
-// rows returns the number of rows that the model has learned from.
+// rows returns the number of rows that the model has learned from. history.Init.Rows is 0, unless a rollback has
+// restarted the lineage from the weights of a published model, whose rows the ranges have not counted.
 func (s *streamRun) rows() int64 { return s.history.Init.Rows + s.learned.Total.Rows }
 
 // streamRequest is an order whose response is awaited. Its zero value is none.
@@ -161,8 +165,8 @@ func (s *streamRun) ask(node param.NodeID, o StreamOrder) streamRequest {
 func (s *streamRun) checkpoint(needed bool) (saved bool) {
 	b := s.checkpoints
 	version := param.Version(s.learned.Round)
-	// Nothing is unsaved. A checkpoint is urgent if nodes wait for one before they leave, and these need wait no
-	// longer.
+	// Nothing is unsaved, which savedUntil records for the status. A checkpoint is urgent if nodes wait for one before
+	// they leave, and none has ended since they asked. Setting lastEnded ends their wait.
 	if c := b.newest(); version == 0 || c != nil && c.Version == version {
 		b.savedUntil = s.now
 		if b.urgent() {
@@ -171,9 +175,10 @@ func (s *streamRun) checkpoint(needed bool) (saved bool) {
 		return true
 	}
 	since := s.now.Sub(b.lastEnded)
+	// A long log (64 segments) also makes one due, which bounds what a failure repeats and what is persisted.
 	due := needed || b.urgent() || since >= s.job.Run.Checkpoint.Interval() || len(s.Log) >= logForCheckpoint
-	// A checkpoint waits for the one before it, for the move of a range, for a failover to a replica, and for a pause
-	// after an error.
+	// A checkpoint waits for the one before it, for the move of a range, for a failover to a replica, and for a second
+	// (pollEvery) after an error.
 	if !due || b.running != nil || s.ranges.moving != nil || s.ranges.anyPromoting() ||
 		b.lastError != "" && since < pollEvery {
 		return false
@@ -210,7 +215,7 @@ func (s *streamRun) checkpointed(by param.NodeID) {
 	s.markSaved()
 	s.committed++
 	if s.committed <= maxCheckpointEvents {
-		s.checkpoints.announce(by)
+		s.checkpoints.announce(by) // logs the event
 	}
 }
 

@@ -39,6 +39,7 @@ type WorkerTiming struct {
 
 // Timing returns the workers' times as last reported, since the last restart of the coordinator.
 func (m *Machine) Timing() Timing {
+	// A machine that Ended has made for a job that is over has no workers, but only their stored times.
 	if m.finished.timing != nil {
 		return *m.finished.timing
 	}

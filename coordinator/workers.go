@@ -26,7 +26,8 @@ import (
 func (c *workerSet) place(trainers []param.NodeID) {
 	// The placer divides the workers by the number and speed of each trainer's cores. With teams it keeps consecutive
 	// workers together: those of a full-batch method, because a trainer sends one sum for each aligned group of them,
-	// which costs as much as computing teamCost workers, and those that read Consecutive shards.
+	// which costs as much as computing teamCost workers, and those that read Consecutive shards. others counts the
+	// workers of other jobs on a node.
 	by := placer{
 		job:      c.id,
 		others:   c.otherWorkers,
@@ -181,6 +182,7 @@ func (w *worker) begin(now time.Time) {
 	w.target = ""
 	w.lastProgress = now
 	w.lastHost = w.node
+	// The time of the last assignment is added to that of the earlier ones, before its status is replaced.
 	w.spent = w.total()
 	w.status = WorkerStatus{Worker: w.id, Term: w.term, Round: w.nextRound}
 }
@@ -228,7 +230,8 @@ func (c *workerSet) failed(w *worker, round param.Round, err error) error {
 	return nil
 }
 
-// evictStalled fences the stalled and overdue workers, and returns their number.
+// evictStalled fences the stalled and overdue workers, and returns their number. A stalled worker is moved only if
+// there is another trainer. An overdue one keeps the target to which it was already going.
 func (c *workerSet) evictStalled(trainers []param.NodeID) int {
 	var fenced []*worker
 	for _, w := range c.all {

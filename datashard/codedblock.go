@@ -32,8 +32,8 @@ func (l *Loader) BlockRows() int64 {
 	return max(plan.ShardRows(l.manifest.Rows), int64(min(coded.MaxRows, maxCodedCells/l.transform.Features())))
 }
 
-// isDense reports whether the data has coded blocks that are mostly numbers, and enough of them for matrix products to
-// pay. It depends only on the job and the data.
+// isDense reports whether the data has coded blocks, at least 32 and three quarters of its features are numbers
+// (Transform.IsDense), and it is large enough for matrix products to pay. It depends only on the job and the data.
 func (l *Loader) isDense() bool {
 	const leastCells = 1 << 20 // a judgement: smaller tables train quickly in any layout
 	return l.BlockRows() > 0 && l.featureCells() >= leastCells && l.transform.IsDense()
@@ -56,6 +56,7 @@ func (l *Loader) ExpectsBlocks() bool {
 // LoadBlock returns the rows that Load gives for consecutive shards, as one coded block. It uses no cache. The errors
 // are those of Load.
 func (l *Loader) LoadBlock(ctx context.Context, shards []plan.Shard) (*coded.Block, error) {
+	// parseSlots is a semaphore with a slot for each core, which bounds the parsers and their memory.
 	l.parseSlots <- struct{}{}
 	defer func() { <-l.parseSlots }()
 	r := l.parsers.Get().(*rowParser)
@@ -65,6 +66,7 @@ func (l *Loader) LoadBlock(ctx context.Context, shards []plan.Shard) (*coded.Blo
 	// passes.
 	r.builder.ReadOnce = l.source.ReadOnce
 	for some := range slices.Chunk(shards, l.shardsPerRead(len(shards))) {
+		// This parses the columns that the transform needs (Want) into r.table, and calls addFields after each run.
 		if err := l.locator.eachParsedRun(ctx, r, some, r.applier.Want(), l.addFields); err != nil {
 			return nil, err
 		}
@@ -84,6 +86,7 @@ func (l *Loader) LoadBlock(ctx context.Context, shards []plan.Shard) (*coded.Blo
 // addFields adds the cells of a run, which r has parsed, to r.builder. It fails on a bad row that the manifest has not
 // quarantined.
 func (l *Loader) addFields(r *rowParser, run rowRun) error {
+	// The run must have as many rows as the scan found, or its file has changed.
 	if err := run.checkRows(r.table.Rows); err != nil {
 		return err
 	}

@@ -44,6 +44,7 @@ func (f *Fitter) CountKeys(ctx context.Context, unit plan.Unit) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
+	// Kinds counts how many of the cells were missing, numbers, times or something else.
 	return datastats.CountKeys(all, keys.Kinds, f.loader.manifest.Folds.Pending)
 }
 
@@ -90,7 +91,8 @@ func (s *foldFit) add(r *rowParser, run rowRun) {
 	}
 }
 
-// addSparse adds the folds of the next shards of a sparse format, which have been fitted and have these bad rows.
+// addSparse adds the folds of the next shards of a sparse format, such as libsvm. The caller has already fitted these
+// shards, and found these bad rows in them.
 func (s *foldFit) addSparse(ctx context.Context, shards []plan.Shard, bad []plan.BadRow) error {
 	first, rows := rowSpan(shards)
 	folds, err := s.fitter.loader.readFolds(ctx, plan.Shard{FirstRow: first, Rows: rows})
@@ -111,7 +113,8 @@ func (s *foldFit) finish(shards []plan.Shard) {
 	}
 }
 
-// appendFolds appends the fold of each key. first is the position in the dataset of the first key's row.
+// appendFolds appends the fold of each key. first is the position in the dataset of the first key's row. The position
+// matters only if the training rows have no boundaries among them, and then draws a row's fold at random.
 func appendFolds(dst []uint8, f *plan.Folds, keys []uint64, first int64) []uint8 {
 	for i, key := range keys {
 		dst = append(dst, f.Of(key, first+int64(i)))

@@ -29,8 +29,9 @@ import (
 // manifest's. Quarantined rows are bad rows that the job tolerates, and folds say which rows data.split holds out.
 // Requests and replies are the ExtentRequest and Extent that otherwise carry raw rows.
 
-// parsesOnPeers reports whether the holders are asked to parse a sample. That needs a large transform, since only such
-// a one is sent to the other trainers before the sample is read.
+// parsesOnPeers reports whether the holders are asked to parse a sample. The rows must be divided among several
+// trainers (distributed). The transform must have at least plan.LargeTransform bytes (isLarge), since only such a one
+// is sent to the other trainers before the sample is read.
 func (l *Loader) parsesOnPeers() bool { return l.distributed && l.isLarge && l.options.Peers != nil }
 
 // replyBuffers are buffers for the replies of holders.
@@ -38,6 +39,7 @@ var replyBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // parseOnPeer has the holder of a shard's rows parse them. It returns nil if this trainer must do that itself.
 func (l *Loader) parseOnPeer(ctx context.Context, s plan.Shard, dst *batch.RowBuffer) (*batch.CSR, error) {
+	// from is the position of the first row within its split.
 	split, from := l.locator.splitOf(s.FirstRow)
 	// No holder is asked if the shard continues in another split, or if this trainer has decoded the split too.
 	if !l.parsesOnPeers() || from+s.Rows > split.Rows || l.locator.store.Decoded(split.SplitID) {
@@ -79,6 +81,7 @@ func (sc *Scanner) parseForPeer(ctx context.Context, r ExtentRequest, buffer *[]
 	if l == nil || int64(id) >= int64(len(l.manifest.Shards)) {
 		return nil
 	}
+	// Only the shuffle sets Wanted. Runs is set for a sample that consists of many short runs instead of whole shards.
 	if r.Wanted != "" {
 		return l.serveSelection(ctx, r, buffer)
 	} else if r.Runs != nil {
@@ -147,6 +150,7 @@ func (l *Loader) loadSelection(ctx context.Context, run plan.Shard, wanted batch
 			return batch.Selection{}, err
 		}
 		if e != nil {
+			// Decode gives no rows for a reply that declines, and the run is then parsed here in full.
 			if rows := keyed.Decode(spare, e.Data, e.Rows); rows.CSR != nil {
 				return rows, nil
 			}
@@ -168,6 +172,7 @@ func (l *Loader) serveSelection(ctx context.Context, r ExtentRequest, buffer *[]
 		defer func() { <-l.parseSlots }()
 		return l.LoadRun(ctx, run.Shard, spare)
 	}
+	// Every trainer asks for its own rows of this run, so the store keeps it, and calls parse only if it lacks it.
 	rows, ok := l.locator.store.shuffled.Select(run, r.Wanted, buffer, parse)
 	if !ok {
 		return nil

@@ -114,7 +114,7 @@ func decodeUnitScan(text []byte, splits int) (*unitScan, error) {
 	for i := range u.Splits {
 		s := &u.Splits[i]
 		s.Holder = u.Holder
-		if s.Again {
+		if s.Again { // its file must be scanned again (see scanSplit), so it has no header yet
 			continue
 		}
 		if s.Layout < 0 || s.Layout >= len(u.Headers) || u.Headers[s.Layout] == nil || s.Rows < 0 {
@@ -127,6 +127,7 @@ func decodeUnitScan(text []byte, splits int) (*unitScan, error) {
 
 // append adds the splits that follow, but not their headers.
 func (u *unitScan) append(next *unitScan) {
+	// A label's first place is given by the index of its split (File), which must now count the earlier splits too.
 	u.Labels.Merge(&next.Labels, func(l plan.Label) (int, int64) { return len(u.Splits) + l.File, l.Line })
 	u.Splits = append(u.Splits, next.Splits...)
 	if next.Fields != nil {
@@ -161,6 +162,8 @@ func (sc *Scanner) scanSplits(ctx context.Context, splits []plan.Split) (*unitSc
 // Again set, and assemble scans the file again.
 func (sc *Scanner) scanSplit(ctx context.Context, id plan.SplitID) (*unitScan, error) {
 	s, err := sc.splits.decode(ctx, id)
+	// ErrUndivided says that the file can only be read from its beginning. mayNeedSeparator holds for a csv file with
+	// an invalid header, which may be readable with the separator of the files before it.
 	if errors.Is(err, rowindex.ErrUndivided) || sc.listing.mayNeedSeparator(id, err) {
 		return &unitScan{Splits: []rowindex.Scan{{Again: true}}}, nil
 	}
@@ -200,9 +203,10 @@ func (sc *Scanner) cachedScan(id plan.SplitID) (text []byte, keep func(text []by
 	f := &sc.listing.files[id.File]
 	path := f.Path
 	err := error(nil)
-	if f.Object == nil {
+	if f.Object == nil { // a local file, and not one in an object store
 		path, err = filepath.Abs(path)
 	}
+	// Blocks is the cache on disk. A file is cacheable if it has a version, and is not one of many tiny local files.
 	if err != nil || sc.listing.options.Blocks == nil || !f.IsCacheable(len(sc.listing.files)) ||
 		sc.source.Labels != "" || sc.source.Vocab != "" {
 		return nil, nil

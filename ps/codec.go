@@ -63,7 +63,8 @@ type handoverHeader struct {
 	Pushes   []pushHeader   `json:"pushes"`  // the contributions that are not in the partial sum
 }
 
-// pushHeader has the fields of a Push with the same names. Its Offsets and Change are sections.
+// pushHeader has the fields of a Push with the same names. Its Offsets and Change are sections. A push may be the sum
+// of consecutive workers. Worker and Term are then those of the first, and Others has the terms of the rest.
 type pushHeader struct {
 	Worker param.Worker        `json:"worker"`
 	Term   param.Term          `json:"term"`
@@ -134,6 +135,7 @@ func (h *Handover) Encode() (header []byte, sections []Section) {
 		sections = append(sections, unlessNil("undo.offsets", u.Offsets)...)
 		sections = append(sections, Section{"undo.values", bytesOf(u.Values)})
 	}
+	// The partial sum has the columns that were touched, how many workers have touched each, and their summed values.
 	sections = append(sections, Section{"sum.offsets", bytesOf(h.Sum.Offsets)},
 		Section{"sum.counts", bytesOf(h.Sum.Counts)},
 		Section{"sum.values", bytesOf(h.Sum.Values)})

@@ -45,7 +45,8 @@ type listedRows interface {
 // bits for every column, used or not, which is 64 MiB at this limit. Wider models use a hashStore.
 const maxPagedColumns = 1 << 28
 
-// newKeyStore returns a store with a key for each column of a range.
+// newKeyStore returns a store with a key for each column of a range. draw sets the initial weight of a key, and is nil
+// if all are zero.
 func newKeyStore(spec Spec, slots int, draw func(weights []float32, offset uint32)) keyStore {
 	// Wide marks a model that is too large to allocate its unused keys. Penalized, the number of regularized keys of
 	// the whole model, stands in for its size, so all its ranges choose alike. A column has Width keys.
@@ -109,6 +110,7 @@ func (t *hashStore) prefetch(offsets []uint32) {
 	runtime.KeepAlive(sum) // the compiler keeps the loads
 }
 
+// read relies on empty entries being all zeros: a key that is not found gets the row of the empty entry.
 func (t *hashStore) read(dst []float32, offsets []uint32) {
 	m := len(offsets)
 	for i, o := range offsets {
@@ -201,10 +203,12 @@ func (t *hashStore) eachColumn(visit func(offsets []uint32)) {
 	}
 }
 
+// weights appends the weights of all keys of the span, including those without a row.
 func (t *hashStore) weights(dst []float32) []float32 {
 	return appendWeights(dst, t, columnLayout{t.n, 1})
 }
 
+// setWeights gives every key of the span a row, with its weight from w and zeros in the other slots.
 func (t *hashStore) setWeights(w []float32) {
 	t.load(&Snapshot{State: append(w[:len(w):len(w)], make([]float32, len(w)*(t.slots-1))...)})
 }

@@ -135,8 +135,8 @@ func (r *Range) Result() []float32 {
 
 // PriorState is a State or Solver that needs more of an earlier model than its parameters.
 type PriorState interface {
-	// SetPrior is called on a new range. The values of model.init are the same on all ranges, and follow SetWeights.
-	// For als they are the range's own parameters in the model at model.start_from.
+	// SetPrior is called on a new range. For a warm start (model.init), the values are the same on all ranges, and the
+	// call follows SetWeights. For als they are the range's own parameters in the model at model.start_from.
 	SetPrior(values []float32)
 }
 
@@ -147,7 +147,8 @@ func (r *Range) SetPrior(values []float32) {
 	}
 }
 
-// solver returns the value that implements the optional interfaces of a full-batch method, or nil.
+// solver returns the value that implements the optional interfaces of a full-batch method, or nil. A DenseState is a
+// general State that leaves the method's arithmetic to its Solver, so it is the Solver that may have them.
 func (r *Range) solver() any {
 	state := stateOf(r.parameters)
 	if dense, ok := state.(*DenseState); ok {

@@ -111,6 +111,7 @@ func (r *Range) Freeze(since param.Version) *FrozenRange {
 	}
 	r.lastFullSnapshot = r.version
 	t.dirty = newDirtyColumns(t)
+	// freeze returns nil if the rows are one flat array, which cannot be shared and is copied at once.
 	f.rows = t.freeze()
 	if f.rows != nil {
 		r.saveCounters(&f.snapshot)
@@ -204,6 +205,7 @@ func (s *Snapshot) validate(spec Spec) error {
 		return s.mismatch(spec, "%d floats for %d parameters with %d floats each", len(s.State), keys, spec.Slots())
 	case len(s.Memory) > 0 && spec.FullBatch() == nil:
 		return s.mismatch(spec, "%d words of optimizer state, not 0", len(s.Memory))
+	// Only a policy that leaves out rare columns or expires old ones (bounded) has counters.
 	case len(s.Seen)%3 != 0 || len(s.Seen) > 0 && !spec.Admission.bounded() ||
 		!ascending(s.Seen[:len(s.Seen)/3], spec.Columns()):
 		return s.mismatch(spec, "its feature admission state does not match its columns")
@@ -235,6 +237,7 @@ func (s *Snapshot) validateMode(spec Spec, keys int) error {
 		return s.mismatch(spec, "%d clocks for %d workers", len(s.Clocks), spec.Workers)
 	case slices.Min(s.Clocks) != param.Round(s.Version) || sum != s.Applied:
 		return s.mismatch(spec, "%d updates, but clocks %v", s.Applied, s.Clocks)
+	// recentSlots is 2: the window in which a key was last touched, and its touches in that one and the one before.
 	case len(s.Recent) != keys*recentSlots || s.Window < 0:
 		return s.mismatch(spec, "%d update counters for %d parameters", len(s.Recent), keys)
 	}

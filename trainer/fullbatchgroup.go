@@ -130,6 +130,7 @@ func (g *FullBatchGroup) HasLeavers() bool { return slices.ContainsFunc(g.member
 
 // leaves reports whether a member is to leave, and has no push that awaits its acknowledgement.
 func (g *FullBatchGroup) leaves(m *GroupMember) bool {
+	// From also holds for the push of a team to which the member belongs.
 	return m.Leaves && !slices.ContainsFunc(g.pushes, func(r *exchange.Request) bool { return r.From(m.ID) })
 }
 
@@ -171,6 +172,7 @@ func (g *FullBatchGroup) Front() *Worker { return g.front }
 // SkipPast takes a range's response before Pulled does. An empty one to a method that relays says that all ranges have
 // completed the round. The members then leave it out, and SkipPast returns true: the caller must call Begin again.
 func (g *FullBatchGroup) SkipPast(r *exchange.Request, values []float32) bool {
+	// front.pulls has the round's unanswered pull to each range, so any other request is outdated.
 	if g.stride == 1 || len(values) > 0 || len(g.present) == 0 || g.front.pulls[r.Range] != r || g.present[0].ended() {
 		return false
 	}
@@ -212,6 +214,7 @@ func (g *FullBatchGroup) add(m *GroupMember, x *Contribution, join func(left, ri
 		g.unmerged = append(g.unmerged, x)
 		return
 	}
+	// The sum is complete only if all of the job's workers are in it. Otherwise Push takes the teams that it has.
 	if all, complete := g.sum.Add(x.team, x, join); complete {
 		g.unmerged = append(g.unmerged, all)
 	}

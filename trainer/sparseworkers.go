@@ -63,8 +63,8 @@ type pushedKeys struct {
 	keys *ColumnPartition
 }
 
-// NewSparseWorkers returns the SparseWorkers of a host. Unless exact is set, a worker lists all columns if few are
-// unused.
+// NewSparseWorkers returns the SparseWorkers of a host. A worker whose rows use at least 15 of 16 columns computes with
+// all of them, which saves renumbering, unless exact is set.
 func NewSparseWorkers(h *Host, exact bool) *SparseWorkers {
 	return &SparseWorkers{
 		Plan:  h.config.Plan,
@@ -81,6 +81,7 @@ func (w *SparseWorkers) UseBlocks() { w.rows.readsBlocks = w.rows.host.HasBlocks
 // of only the biases. It must precede Prepare.
 func (w *SparseWorkers) Include(columns []uint32) {
 	w.rows.always = columns
+	// Layout.Tail counts the keys after those of the data's columns. They are handled as so many more columns.
 	w.rows.tail = w.Plan.Layout.Tail / w.Plan.Width
 }
 
@@ -138,6 +139,7 @@ type SparsePass struct {
 
 // Begin starts a worker's pass, given the values that the host has pulled.
 func (w *SparseWorkers) Begin(a Assignment, state []float32) *SparsePass {
+	// pulledSet has the positions of the worker's columns among the pulled ones, and gather copies their values.
 	rows := w.rows.current[a.Worker()]
 	p := &SparsePass{State: state, workers: w, assignment: a, rows: rows, set: rows.pulledSet}
 	pulled := w.current.keyCount()
@@ -158,7 +160,7 @@ func (p *SparsePass) Places(columns []uint32) []int {
 	places := make([]int, len(columns))
 	for i, column := range columns {
 		switch at, found := slices.BinarySearch(own, column); {
-		case own == nil:
+		case own == nil: // the worker has all columns, under their own numbers
 			places[i] = int(column)
 		case found:
 			places[i] = at

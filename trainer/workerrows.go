@@ -155,8 +155,8 @@ func (r *workerReader) prepare() (err error) {
 		return err
 	}
 	used := r.index.Number()
-	// Renumbering would save little if nearly all columns are used, so it is then done only if the method asks for the
-	// exact list.
+	// Renumbering would save little if nearly all columns are used (15 of 16), so it is then done only if the method
+	// asks for the exact list.
 	if int64(len(used)) == p.Train.Columns || !r.exact && nearlyAll(len(used), p) {
 		return nil
 	}
@@ -177,6 +177,7 @@ func (r *workerReader) prepare() (err error) {
 // others are stored by the first pass, when their places are known.
 func (r *workerReader) readShards(mark func([]uint32)) error {
 	r.items = make([]*rowstore.Item, len(r.shards))
+	// keeps is false if the host has the rows as coded blocks too, and too little memory for both forms.
 	keeps := r.keepsShards()
 	for i, id := range r.shards {
 		spare := &r.loaded

@@ -148,6 +148,7 @@ func decodeHeartbeat(h *parleyv1.Heartbeat) map[param.JobID]coordinator.NodeProg
 		p.Ranges = append(p.Ranges, decodeRange(r))
 		byJob[param.JobID(r.GetJob())] = p
 	}
+	// These jobs are in a computation on the node, which lets the coordinator tell a long round from a hang.
 	for _, job := range h.GetComputing() {
 		p := byJob[param.JobID(job)]
 		p.Computing = true
@@ -303,7 +304,8 @@ func decodeEvaluated(m *parleyv1.Evaluated) (coordinator.EvaluateResponse, error
 	return e, err
 }
 
-// decodeStep converts what a full-batch method reports of an epoch. It returns nil for nil.
+// decodeStep converts what a full-batch method reports of an epoch. It returns nil for nil. coordinator/loss.go
+// describes the fields.
 func decodeStep(m *parleyv1.Step) *coordinator.Step {
 	if m == nil {
 		return nil
@@ -333,7 +335,8 @@ func jobOf(m *parleyv1.AgentMessage) param.JobID {
 	return ""
 }
 
-// decodeInventory converts what a registering node still has of a job.
+// decodeInventory converts what a registering node still has of a job. A new coordinator takes the job over from these
+// reports. Any is false only in the zero value, which stands for a node that has nothing of the job.
 func decodeInventory(m *parleyv1.Holding) coordinator.NodeInventory {
 	return coordinator.NodeInventory{
 		Any:      true,

@@ -47,6 +47,7 @@ func (jd *jobDriver) abortLocked(r *jobRecord, cause error) {
 	if r.over {
 		last.Warning = cause.Error()
 		if r.delivery.pending() {
+			// The delivery counts as failed, and undeliveredLocked records the reason.
 			r.delivery.Failed = true
 			jd.undeliveredLocked(r, cause.Error())
 		}
@@ -54,7 +55,7 @@ func (jd *jobDriver) abortLocked(r *jobRecord, cause error) {
 		// NoCheckpoint would say that the job was to resume, and has found no usable checkpoint.
 		r.end(&parleyv1.Outcome{Fault: &parleyv1.Fault{Message: cause.Error()}, NoCheckpoint: new(false)})
 		r.appendEvents([]coordinator.Event{{Kind: "end", Code: artifact.CodeFailed, Message: cause.Error()}})
-		jd.noteEndLocked(r)
+		jd.noteEndLocked(r) // has the job archived later
 		jd.config.Logger.Error("job ended", "job", r.id, "phase", coordinator.Failed, "cause", cause)
 	}
 	r.machine = r.endedMachine(last)
@@ -67,7 +68,7 @@ func (jd *jobDriver) abortLocked(r *jobRecord, cause error) {
 	if !jd.mustPersistFirstLocked(r) {
 		jd.releaseOrdersLocked(r, len(r.orders))
 	}
-	jd.markDirtyLocked(r)
+	jd.markDirtyLocked(r) // has the job persisted
 }
 
 // endedMachine returns a machine that only reports the job's outcome. last has whatever else is still known of the

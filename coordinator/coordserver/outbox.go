@@ -37,7 +37,7 @@ func (jd *jobDriver) postLocked(r *jobRecord, o outgoingOrder) {
 		r.outbox = append(r.outbox, o)
 	case o.fill == nil:
 		o.to.out.Put(o.message)
-	case !jd.stopped:
+	case !jd.stopped: // a coordinator that is shutting down starts no goroutine, and drops the order
 		r.outbox = append(r.outbox, o)
 		jd.tasks.Go(func() { jd.flushOutbox(r) })
 	}
@@ -99,10 +99,11 @@ func (jd *jobDriver) keepManifestsLocked(r *jobRecord, packed [2][]byte, parts [
 //   - In a Raft group, an order is Binding: it creates, moves, replicates or promotes ranges, and so changes which
 //     replicas are valid. A single coordinator does not store the list of replicas, so it need not wait.
 func (jd *jobDriver) mustPersistFirstLocked(r *jobRecord) bool {
-	if !jd.persists() {
+	if !jd.persists() { // the coordinator has no data directory
 		return false
 	}
 	over, _ := r.machine.Ended()
+	// r.written says which parts of the job's state are stored. Its outcome is its report or its fault.
 	return r.ordersAwaitWrite || slices.ContainsFunc(r.orders, coordinator.Order.Durable) || over && !r.written.outcome ||
 		jd.replicated() && slices.ContainsFunc(r.orders, coordinator.Order.Binding)
 }

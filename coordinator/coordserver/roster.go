@@ -101,9 +101,10 @@ func (w *storeWriter) writeRoster() {
 			Version: x.version,
 			Drained: x.draining,
 		}
+		// Home marks the coordinator's own node. If that has died, the next coordinator suspects all running jobs.
 		nodes = append(nodes, lostNode{Status: m, Leader: x.member.Home})
 	}
-	commit := w.lead.commit
+	commit := w.lead.commit // appends to the log of the Raft group; nil without one
 	leaving := slices.Clone(w.members.draining)
 	w.mu.Unlock()
 	text, err := json.Marshal(nodes)
@@ -115,6 +116,8 @@ func (w *storeWriter) writeRoster() {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	// drainStored ends the wait for this write, even if it has failed. releaseDrainedLocked then lets go the draining
+	// nodes that have no work left.
 	for _, x := range leaving {
 		x.drainStored = true
 	}

@@ -7,9 +7,7 @@ package coordserver
 // fails.
 //
 // A successor is the process that is started in the place of a dead node, at the same address. The verdicts are kept in
-// each job's sharingState. Alone there keeps other jobs from starting while this one waits or runs, and Suspect says
-// that deaths are the reason. Rivals must have left the nodes before it starts again. Reached is the round beyond which
-// it must write a checkpoint to be cleared.
+// each job's sharingState, which the queue consults before it starts a job.
 
 import (
 	"fmt"
@@ -76,6 +74,7 @@ func (jd *jobDriver) suspectsLocked(x *session) (all []suspect) {
 				}
 			}
 			if involved {
+				// A job that has to run alone is cleared once it has a checkpoint beyond the round Reached.
 				r.sharing.Reached = max(r.sharing.Reached, reached)
 				all = append(all, suspect{r, death})
 			}
@@ -96,8 +95,8 @@ func (ms *membership) predecessorDiedLocked(x *session, predecessor string, outO
 	ms.driver.blameLocked(x, suspects, outOfMemory)
 }
 
-// blameLocked counts a death against its suspects. It fails one that keeps killing nodes alone, and separates several after
-// the second incident. x is the dead node or its successor.
+// blameLocked counts a death against its suspects. It fails one that keeps killing nodes alone, and separates several
+// after the second incident. x is the dead node or its successor.
 func (jd *jobDriver) blameLocked(x *session, suspects []suspect, outOfMemory bool) {
 	alone := len(suspects) == 1
 	suspects = slices.DeleteFunc(suspects, func(c suspect) bool { return c.job.over || !jd.jobs.has(c.job) })
@@ -117,6 +116,9 @@ func (jd *jobDriver) blameLocked(x *session, suspects []suspect, outOfMemory boo
 	case alone && len(suspects) == 1:
 		jd.failIfCauseLocked(x, suspects[0].job)
 	case repeated:
+		// The suspects return to the queue. sharing.Alone, unlike the Alone of a death, keeps other jobs from starting
+		// while this one waits or runs. Suspect says that deaths are the reason, and not a lack of memory. The Rivals
+		// must have left the nodes before the job starts again.
 		ids := make([]param.JobID, len(suspects))
 		for i, c := range suspects {
 			ids[i] = c.job.id
@@ -150,6 +152,7 @@ func (jd *jobDriver) failIfCauseLocked(x *session, r *jobRecord) {
 	switch {
 	case outOfMemory >= maxDeaths:
 		err.Kind = param.Full
+		// An error with a Shortage is not always final: retryShortageLocked requeues the job if there are larger nodes.
 		err.Shortage = &param.Shortage{Node: x.member.Node}
 		err.Err = fmt.Errorf("%d nodes ran out of memory while working on job %s alone; the last one was at %s: "+
 			"add nodes or use nodes with more memory, and continue with parley job resume %[2]s",

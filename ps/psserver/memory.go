@@ -18,7 +18,8 @@ import (
 // this server, and h.mu.core its state machine. To retire it is to reject its pending and future requests.
 
 // growthPerValue is the estimated bound on the bytes that a range and its buffers grow by for a pushed value: four
-// times the value's own. It only decides how soon the guard measures the memory again.
+// times the value's own. It only decides how soon the guard measures the memory again. exchange.go reports that growth
+// to the guard after each push.
 const growthPerValue = 16
 
 // LimitMemory has the server stay within the memory of a guard. onFull is told of a job that has lost its ranges for lack
@@ -68,7 +69,8 @@ func (s *Server) CheckMemory(job param.JobID, bytes int64) error {
 	return s.memory.Require(bytes, func(u memory.Usage) error { return s.OutOfMemory(u, job, bytes) })
 }
 
-// Reserve is CheckMemory for allocations that may happen at the same time: see memory.Guard.Reserve.
+// Reserve is CheckMemory for allocations that may happen at the same time. It sets the bytes aside until release is
+// called. While they do not fit beside other reservations it waits for these, so the caller must hold none.
 func (s *Server) Reserve(ctx context.Context, job param.JobID, bytes int64) (release func(), err error) {
 	if s.memory == nil {
 		return func() {}, nil
@@ -129,7 +131,8 @@ func reclaimSoon(bytes int64) {
 	}
 }
 
-// accountLocked notes the memory of the range, and returns by how much it has grown.
+// accountLocked notes the memory of the range, and returns by how much it has grown. It stores the figures in atomics,
+// so that Bytes and admitPush need not wait for the range's lock.
 func (h *hostedRange) accountLocked() int64 {
 	bytes := h.mu.core.Bytes()
 	h.pendingKeyBytes.Store(h.mu.core.PendingKeyBytes())

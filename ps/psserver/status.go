@@ -85,6 +85,7 @@ func (h *hostedRange) status() RangeStatus {
 	if h.mu.TryLock() {
 		defer h.mu.Unlock()
 		s.Missing = h.mu.core.Missing()
+		// A replicated range holds its responses back in the gate until the replica has acknowledged their update.
 		if f := h.mu.replica; f != nil {
 			s.Waited = f.gate.Waited(time.Now())
 		}

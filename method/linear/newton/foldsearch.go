@@ -11,17 +11,13 @@ import (
 )
 
 // This file chooses the L2 strength of a small linear model. Its range calls GatherFolds with the workers' sums of each
-// pass, and then Move. It builds on GLM, which is Newton's method for one model, and uses these parts of it:
+// pass, and then Move. It builds on GLM, which is Newton's method for one model.
 //
-//   - The objective is the mean loss plus the penalty. The trial point is the weights that a pass evaluates, and
-//     becomes the accepted point (SlotPoint) if it lowers the objective. initial is the objective at the start.
-//   - solve puts the Newton step into slotStep, and predicted is the negative change of the objective that it promises.
-//     threshold is the largest decrease that is negligible. The damping is curvature that workers add to shorten steps.
-//   - level is the exponent of 10 in the strength, and so falls from 0. depth counts the recorded levels, and path and
-//     heldOutLoss have the mean and the summed validation loss of each. fold() is above 0 until the search has ended.
-//   - noise is one nat of log-likelihood in units of the mean loss.
-//   - With Prior, as in a warm start, the final model's penalty pulls towards the initial parameters, which it keeps in
-//     slotStart. Otherwise it pulls towards 0.
+// The objective is the mean loss plus the penalty. The trial point is the weights that a pass evaluates, and becomes
+// the accepted point (SlotPoint) if it lowers the objective. GLM.threshold is the largest decrease that is negligible.
+//
+// The field level is the exponent of 10 in the strength, and so falls from 0. depth counts the recorded levels, and
+// path and heldOutLoss have the mean and the summed validation loss of each. fold() is above 0 until the search ends.
 
 // foldSearch is the optim.FullBatchOptimizer that cross-validates the L2 strength with the exact Hessian, and then
 // trains on all rows as a GLM. New chooses it, and one range has all its parameters (keys).
@@ -124,6 +120,8 @@ func (s *foldSearch) GatherFolds(sums []float32, scalars []float64) {
 		m.gatherExact(own, x[0], x[1])
 		copy(m.Slot(slotHeldOut), own[n+n*n:])
 	}
+	// initial is the mean loss of the initial parameters over all rows, which are the training and the held-out rows of
+	// any one fold. begun says that it is set.
 	if s.passes == 1 {
 		s.begun = true
 		s.initial = (s.loss + s.models[0].heldOutLoss[0]) / (s.weight + s.models[0].heldOutWeight)
@@ -144,13 +142,19 @@ func (s *foldSearch) Move(totals []float64) {
 			accepted = append(accepted, m)
 		}
 	}
+	// The first fold stands for all. Its dispersion, the factor between a loss and a negative log-likelihood, enters
+	// noise.
 	s.objective = s.models[0].objective
 	s.dispersion = s.models[0].dispersion
 	decrease := s.solveFolds(accepted)
 	if len(accepted) < s.folds {
+		// The damping is curvature that workers add to shorten the steps. Only losses with a barrier have any. It rises
+		// after a rejected step, and falls after an accepted one.
 		s.raiseDamping()
 	} else {
 		for visited := true; s.recordLevel(visited); visited = false {
+			// The search ends when only the third of the passes that is kept for the final model is left, or when the
+			// validation losses so far promise nothing from a weaker penalty.
 			if s.lowOnPasses() || !s.tryWeakerPenalty(s.path[:s.depth]) {
 				s.beginFinalModel()
 				return
@@ -179,11 +183,12 @@ func (g *GLM) acceptOrBacktrack() bool {
 		g.backtrack(objective)
 		return false
 	}
-	g.accept(objective, 0)
+	g.accept(objective, 0) // the norm of the gradient is not computed
 	return true
 }
 
-// trialObjective returns the objective at the trial point of the last pass.
+// trialObjective returns the objective at the trial point of the last pass. Penalty is the L2 strength at the level of
+// g, and applies to the first Penalized keys.
 func (g *GLM) trialObjective() float64 {
 	return g.loss/g.weight + float64(g.Penalty()/2*linalg.SumSquares(g.Slot(optim.SlotTrialPoint)[:g.Penalized]))
 }
@@ -195,6 +200,8 @@ func (s *foldSearch) solveFolds(models []*GLM) (decrease float64) {
 		copy(m.Slot(optim.SlotTrialPoint), m.Slot(optim.SlotPoint))
 		m.level = s.level
 		m.objective = m.trialObjective()
+		// solve puts the Newton step into slotStep, and returns the decrease that it promises. So predicted is
+		// negative.
 		m.predicted = -m.solve(m.Penalty())
 		m.stepLength = 1
 		m.backtracks = 0
@@ -229,6 +236,7 @@ func (s *foldSearch) recordLevel(visited bool) bool {
 		negligible += float64(w * m.threshold())
 	}
 	mean := loss / max(weight, math.SmallestNonzeroFloat64)
+	// noise is one nat of log-likelihood in units of the mean loss, and weight turns that into units of the sum.
 	allowed := max(negligible, trustedNats*s.noise(mean)*weight)
 	if s.depth > 0 {
 		excess := loss - slices.Min(s.heldOutLoss[:s.depth]) // negative for a new best level
@@ -251,9 +259,12 @@ func (s *foldSearch) recordLevel(visited bool) bool {
 // beginFinalModel ends the search. Training on all rows starts from the mean of the folds' models at the best level,
 // which is interpolated if that lies between two levels.
 func (s *foldSearch) beginFinalModel() {
+	// best is an index into the recorded levels, and may have a fraction.
 	best := s.bestLevel()
 	s.level = -best
-	s.foldsDone = s.folds
+	s.foldsDone = s.folds // makes fold() return 0
+	// The final model's penalty pulls towards slotStart: the initial parameters with Prior, as in a warm start, and
+	// otherwise 0.
 	clear(s.Slot(slotStart))
 	if s.Prior {
 		copy(s.Slot(slotStart), s.Slot(optim.SlotTrialPoint))

@@ -104,7 +104,7 @@ func (v *vectors) each(visit func(b block)) {
 func (v *vectors) sum(terms int, compute func(b block, terms []float64)) []float64 {
 	leaves := make([]float64, len(v.blocks)*terms)
 	parallel.Do(len(v.blocks), v.Keys, func(i int) { compute(v.blocks[i], leaves[i*terms:][:terms]) })
-	// The tree must cover all blocks of the span, so those without stored keys are skipped explicitly.
+	// The tree must cover all blocks of the span, so Skip adds zeros for those without stored keys.
 	tree := linalg.NewTreeSum(terms)
 	next := int(v.span.Lo / v.blockKeys)
 	for i, b := range v.blocks {

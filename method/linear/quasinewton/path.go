@@ -15,21 +15,14 @@ import (
 // warm start. g is the gradient, and P the diagonal approximation of the inverse Hessian. The model has one output, or
 // one for each class, each with a bias.
 //
-// Of the embedded task, fold is the held-out fold, or 0 in the final fit. stage counts how often the smoothing has been
-// narrowed, and over ends training. The branches also depend on these settings, which package choice derives:
+// Of the embedded task, fold is the held-out fold, or 0 in the final fit, and over ends training. Capitalized fields
+// are settings, which package choice derives from the job and the data. Three of them tell the losses apart:
 //
-//   - Tolerance is run.tolerance if the job asks for the exact optimum. With 0, the fit ends sooner, when more steps
-//     would hardly change its predictions.
-//   - Rows is the effective number of training rows, and Dispersion the factor between a loss and a negative
-//     log-likelihood. Dispersion is 0 for the squared loss, where it is estimated from the residuals.
-//   - Deviance is half the mean deviance of the null model, which has only biases. It is above 0 only for losses whose
-//     dispersion falls as the fit improves, such as those of counts.
+//   - Dispersion is the factor between a loss and a negative log-likelihood. It is 0 for the squared loss, where that
+//     factor is estimated from the residuals.
+//   - Deviance is above 0 only for losses whose dispersion falls as the fit improves, such as those of counts.
 //   - Smoothing is the first width over which the corner of the pinball loss is rounded, and 0 for a loss without
 //     stages.
-//   - Means has the mean label of each output, and is empty if the optimum need not match them.
-//   - Thorough says that the model is small, so that passes are cheap. OneFold says that the job has taken its penalty
-//     from an earlier one, and would otherwise have searched with a single fold.
-//   - The levels up to the index Strong rarely overfit, and Usual is that of a typical best strength.
 
 // path follows the regularization path: it decides which objective the solver minimizes, and when it has converged.
 // Every range has an identical copy, whose advance the solver calls for each accepted point.
@@ -62,7 +55,8 @@ type path struct {
 	totalWeight      float64   // the total weight of those folds' validation rows
 }
 
-// newPath returns a path at level 0 of the first fold, or of the final fit if there is no search.
+// newPath returns a path at level 0 of the first fold, or of the final fit if there is no search. m.folds is the number
+// of validation folds, and 0 without a search.
 func newPath(m *Method) *path {
 	n := len(m.Strengths)
 	return &path{
@@ -89,7 +83,8 @@ func (p *path) strength() float64 {
 }
 
 // objectiveOf returns the objective at a pass's trial point: the mean training loss, the job's own penalties, and the
-// path's penalty at its current strength.
+// path's penalty at its current strength. The ranges have summed the job's penalties (termPenalty) and the squared
+// distance from the prior (termDistance).
 func (p *path) objectiveOf(pass *passSums) float64 {
 	return pass.loss/pass.weight + pass.trial[termPenalty] + float64(p.strength()/2*pass.trial[termDistance])
 }
@@ -115,6 +110,7 @@ func (p *path) advance(pass *passSums, stepped bool) action {
 		p.stalls = 0
 	}
 	p.objective = objective
+	// These are the sums of the training rows' squared gradients and second derivatives, for the first output.
 	p.dispersion = pass.squaredGradients / max(pass.biasCurvature[0], math.SmallestNonzeroFloat32)
 	var next action
 	if p.fold > 0 {
@@ -187,6 +183,8 @@ func (p *path) converge(pass *passSums) action {
 		}
 		return takeStep
 	}
+	// stage counts how often the smoothing has been narrowed, each time to a quarter. narrows says that it will be
+	// again.
 	narrows := p.Smoothing > 0 && p.stage < lastStage &&
 		param.SmoothingAt(p.Smoothing, p.stage) > lastWidth*min(p.objective, p.Smoothing)
 	measure, threshold := p.stoppingRule()
@@ -210,7 +208,9 @@ func (p *path) converge(pass *passSums) action {
 	return reevaluate
 }
 
-// stoppingRule returns a measure of what the fit can still gain, and the threshold at which it has converged.
+// stoppingRule returns a measure of what the fit can still gain, and the threshold at which it has converged. Tolerance
+// is run.tolerance if the job asks for the exact optimum. With 0, the fit ends sooner, when more steps would hardly
+// change its predictions.
 func (p *path) stoppingRule() (measure, threshold float64) {
 	if p.Tolerance == 0 && p.convergesFast() {
 		// A second small step would only confirm the first. The gradient has to agree, or the step may have been
@@ -240,6 +240,9 @@ func (p *path) stoppingRule() (measure, threshold float64) {
 // savesPasses reports whether the job gives up the last digits of its optimum for fewer passes. Only a search with a
 // single fold does, which means large data. Otherwise passes are cheap, or the job has fixed its penalty and expects
 // that exact optimum.
+//
+// Thorough says that the model is small, so that passes are cheap. OneFold says that the job has taken its penalty from
+// an earlier one, and would otherwise have searched with a single fold.
 func (p *path) savesPasses() bool { return !p.Thorough && (p.folds == 1 || p.OneFold) }
 
 // convergesFast reports whether a job that saves passes may take its last step as proof that little is left. That step
@@ -265,7 +268,8 @@ func (p *path) recentDecrease() float64 {
 }
 
 // calibrated reports whether each output's mean prediction is close to its mean label. Their difference is the gradient
-// of the bias divided by the rows' total weight.
+// of the bias divided by the rows' total weight. Means has the mean labels, and is empty if the optimum need not match
+// them.
 func (p *path) calibrated(pass *passSums) bool {
 	// The worst of many classes is further off, so allow up to 8 times as much.
 	most := mostBias * max(1, min(8, float64(len(p.Means))/8))
@@ -308,12 +312,15 @@ func (p *path) negligible() float64 {
 }
 
 // roundingError returns the smallest change of the objective that float32 weights can resolve. Near the optimum the
-// objective is quadratic, so their relative precision of about 1e-7 is squared.
+// objective is quadratic, so their relative precision of about 1e-7 is squared. NullLoss gives the scale if the
+// objective is near 0: it is how far the mean loss of the null model, which has only biases, lies above that of a
+// perfect one.
 func (p *path) roundingError() float64 { return 1e-14 * max(p.NullLoss, math.Abs(p.objective)) }
 
 // noise returns dispersion / rows, the scale of the mean loss's sampling noise: by Wilks' theorem, fitting one useless
 // parameter lowers the mean training loss by half of this on average. The dispersion of the squared loss is the
-// residual variance, 2·loss. For counts it is estimated from the fit, up to that of the null model.
+// residual variance, 2·loss. For counts it is estimated from the fit, up to that of the null model. Rows is the
+// effective number of training rows.
 func (p *path) noise(loss float64) float64 {
 	switch {
 	case p.Dispersion == 0:
@@ -349,5 +356,6 @@ func (p *path) expectedPasses() int {
 	case p.fold == 0:
 		return max(1, finalPasses-1-p.steps, p.steps/3)
 	}
+	// The levels up to the index Strong rarely overfit, and Usual is that of a typical best strength.
 	return max(0, p.Strong-p.level) + 2*max(1, p.Usual+2-max(p.level, p.Strong)) + finalPasses
 }

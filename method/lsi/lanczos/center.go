@@ -66,7 +66,8 @@ func (p *hostWorkers) sumColumns(a trainer.Assignment, totals []float32) (*train
 	c := &trainer.Contribution{Scalars: len(sums) + 1 + len(totals)/2}
 	err := p.EachShard(a, func(rows *batch.CSR, trains func(i int) bool) {
 		for i := range rows.Rows() {
-			if trains(i) {
+			if trains(i) { // the row is a training row
+				// Known leaves out the columns that the model does not have. The weight is the row's sample weight.
 				index, values, _ := rows.Known(i, int(p.Plan.Train.Columns))
 				weight := rowWeight(p.Plan, rows, i)
 				linalg.ScatterAxpy(sums, index, values, weight)
@@ -96,12 +97,14 @@ func (t *rangeState) setMean(totals []float64) {
 	for i, sum := range totals[:t.columns] {
 		t.mean[i] = sum / rows
 		if t.method.Update {
+			// A row of t.earlier has the k topics, and then the mean.
 			earlier := &t.earlier[i*(k+1)+k]
 			t.mean[i] = (sum + float64(earlierRows*float64(*earlier))) / (rows + earlierRows)
 			*earlier = float32(float64(*earlier) - t.mean[i])
 		}
 	}
-	// The model saves the total weight in the row of the singular values, for a later update.
+	// The model saves the total weight in the row of the singular values, for a later update. valuesRow is out of
+	// bounds on the ranges that do not have that row.
 	if 0 <= t.valuesRow && t.valuesRow < t.rows {
 		t.mean[t.valuesRow] = rows + earlierRows
 	}

@@ -26,7 +26,7 @@ import (
 // illConditioned reports whether there are any.
 func firstFactor(h, g []float64, b int) (r, s []float64, illConditioned bool) {
 	rest := slices.Clone(g)
-	linalg.AddMulTransposed(rest, negated(h), b, b, h, b)
+	linalg.AddMulTransposed(rest, negated(h), b, b, h, b) // rest = g - hᵀh
 	// The shift is relative to each column's squared length. The first try has 1e-5, well above the rounding errors of
 	// float32, and each further one has 100 times as much.
 	shift := 1e-7
@@ -35,6 +35,7 @@ func firstFactor(h, g []float64, b int) (r, s []float64, illConditioned bool) {
 		for i := range b {
 			rest[i*b+i] += float64(shift*g[i*b+i]) + tiny
 		}
+		// rank is below b if a pivot is not clearly positive, and the shift must then grow.
 		r, s, rank = linalg.Cholesky(rest, b, 0)
 	}
 	missing := 0.0 // by how much the squared lengths of the scaled columns fall short of 1, in total
@@ -67,7 +68,8 @@ func secondFactor(h, g []float64, b int) (r, s []float64, rank int) {
 		}
 		done[j] = true
 		// If a second projection still removes most of a vector, then the vector lies in the basis (Daniel, Gragg,
-		// Kaufman, Stewart, 1976).
+		// Kaufman, Stewart, 1976). least is the squared length that the projection has removed from the combination x,
+		// plus a margin for rounding errors. What is left of x must be longer than that.
 		x := remainders[j*b:][:b]
 		least := 0.0
 		for i, c := range x {

@@ -22,22 +22,27 @@ import "parley/internal/linalg"
 // SetWeights stores the parameters of the earlier model.
 func (t *rangeState) SetWeights(w []float32) {
 	copy(t.earlier, w)
+	// Element 0 is what pulls of the current version return. It has sums that depend on E, so it is made again.
 	t.attachments[0] = t.attachment(nil)
 }
 
 // addEarlierTerms adds the share of rows lo to hi-1 in the diagonal of D, and then in EᵀP, to s.terms.
 // rangeState.partialSums calls it for each group of rows.
 func (t *rangeState) addEarlierTerms(s *leafScratch, panel []float32, lo, hi int) {
+	// stride is the number of columns of E: the topics, and with centering the mean. n is that of P in the coming pass,
+	// and is 0 in the pass that only finds the means.
 	stride := t.method.stride()
 	n := t.method.panelWidth(t.position)
 	if lo <= t.valuesRow && t.valuesRow < hi {
 		linalg.AppendDoubles(s.terms[:0], t.earlier[t.valuesRow*stride:][:stride])
+		// The singular values are squared. With centering, the number of earlier rows follows them, and stays as it is.
 		for i, value := range s.terms[:t.method.Topics] {
 			s.terms[i] = value * value
 		}
 	}
 	if n > 0 { // the rows of the singular values and residuals add nothing, since the panel is 0 there
 		s.w = linalg.AppendDoubles(s.w[:0], panel[lo*n:hi*n])
+		// This adds EᵀP over these rows, a row-major matrix of stride × n, after the diagonal.
 		linalg.AddMulTransposed(s.terms[stride:], t.earlier[lo*stride:hi*stride], stride, stride, s.w, n)
 	}
 }
