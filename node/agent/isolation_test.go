@@ -117,7 +117,7 @@ func TestPanicFailsOneJob(t *testing.T) {
 		"hookedFullBatch.Prepare":  fullBatch,
 		"hookedFullBatch.Read":     fullBatch,
 		"Contribute":               fullBatch,
-		"(*Host).evaluate":         minibatch(),
+		"(*evaluator).evaluate":    minibatch(),
 		"scoreWorker":              stream,
 		"(*Client).Ranges":         minibatch(), // saving
 	} {
