@@ -55,8 +55,10 @@ func (l *Listing) Revision() (r Revision, err error) {
 	}
 	// These are l.files, except that a group of text documents is replaced by the files of its documents.
 	files := l.storedFiles()
-	if source.Vocab != "" {
-		files = append(slices.Clip(files), location.File{Path: source.Vocab})
+	for _, path := range []string{source.Vocab, source.Labels} {
+		if path != "" {
+			files = append(slices.Clip(files), location.File{Path: path})
+		}
 	}
 	for _, f := range files {
 		r.Exact = r.Exact && f.Stamp != location.Stamp{}
