@@ -5,7 +5,10 @@ package coordinator
 // small job), holdings.go (queries), move.go and replicas.go.
 //
 // Placement.bounds caps the number of servers and of trainers, where 0 means all nodes. Under a cap, the job reserves
-// the nodes that it prefers, and serverRank and trainerRank order the candidates, with the best one lowest.
+// the nodes that it prefers, and serverRank and trainerRank order the candidates, with the best one lowest. A rank
+// is the number of workers and units, or of ranges, that other jobs have on the node. Far larger amounts are added for
+// each other job that has reserved it, if it is not ready for the role, and if it is a poor choice as the one trainer
+// of a job that runs on a single node. A trainer that this job has reserved ranks first, in both roles.
 //
 // A node must get ready for its role. A trainer is unasked, then asked to open the data, and then prepared, or excluded
 // if it cannot read the data. A server is probed for access to the checkpoint location, and passes with storageVisible.

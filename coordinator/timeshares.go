@@ -107,7 +107,8 @@ func (t *timeSplit) add(o timeSplit) {
 	t.transferring += o.transferring
 }
 
-// shares returns the three shares, which add up to 1 although they are rounded.
+// shares returns the three shares, which add up to 1 although they are rounded. The function rounded keeps three
+// decimals, and turns NaN and infinity into 0, so a span without any seconds counts as all waiting.
 func (t timeSplit) shares() *artifact.TimeShares {
 	computing := rounded(t.computing / t.present)
 	transferring := min(rounded(t.transferring/t.present), rounded(1-computing))

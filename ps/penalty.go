@@ -10,6 +10,9 @@ import (
 // rule or solver. A key's L1 strength is multiplied by its factor, and its L2 strength by the square. Training uses
 // standardized features, and the factors make a penalty that is meant for the weights of the raw features apply to the
 // trained ones (scaling.Penalty). So a factor is inversely proportional to the scale by which its feature was divided.
+// Precisely, it is k/√U if the saved parameter is k times the trained one, and the raw loss U times the standardized
+// one: dividing the raw objective by U turns l2/2·(k·θ)² into l2/2·(factor·θ)², for a trained parameter θ.
+//
 // The zero value is that of a range whose factors are all 1, and returns none.
 type factorLookup struct {
 	penalty *scaling.Penalty // the factors of the whole model; nil if all are 1

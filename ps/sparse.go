@@ -16,9 +16,11 @@ import (
 //
 // Two things change untouched columns all the same, so reads correct the stored values for them:
 //
-//   - A deferred L2 penalty (optim.DeferredL2), which shrinks each weight by a small factor in every round. A clock
-//     adds up the amounts of all rounds, and each key has a slot with the clock of its last update. CatchUp multiplies
-//     the weight by exp(-d/√a), where d is the difference of the two, and a the key's accumulator, or 1 if it has none.
+//   - A deferred L2 penalty (optim.DeferredL2), which multiplies each weight by about 1 - amount·f²/√a in every round.
+//     A round's amount is in proportion to the learning rate and the L2 strength. f is the key's own factor on the
+//     penalty, and a its accumulator of squared gradients, or 1 if it has none. A clock adds up the amounts of all
+//     rounds, and each key has a slot with the clock of its last update. With d for the difference of the two, CatchUp
+//     applies all the missed rounds at once: it multiplies the weight by exp(-d·f²/√a).
 //   - An admission policy, which bounds memory. It stores a column only once enough contributions have touched it. A
 //     column that none has touched for some rounds expires, and has its initial values again.
 

@@ -40,9 +40,13 @@ type Step struct {
 	Known    bool // false for earlier epochs that a snapshot has left out
 	Accepted bool // the epoch's loss is that of a point which the method has accepted
 
-	Fold   int     // the fold that the epoch held out, from 1; 0 for none
-	Weight float64 // the sample weight of the other rows
-	Done   float64 // the completed share of the method's work, or 0 if that is unknown
+	// Fold is the fold that the epoch held out, from 1, or 0 for none.
+	Fold int
+	// Weight is the total sample weight of the rows that the epoch trained on. A held-out fold counts among the epoch's
+	// rows but adds no loss, so the coordinator divides the summed loss of such an epoch by Weight instead.
+	Weight float64
+	// Done is the completed share of the method's work, or 0 if that is unknown.
+	Done float64
 	// Excess is the convergence measure divided by its threshold, so the method converges when it falls to 1. It is 0
 	// if the step was not accepted or the method has no threshold.
 	Excess float64

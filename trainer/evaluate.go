@@ -57,7 +57,8 @@ type evaluator struct {
 
 // evaluateUnits is Host.Evaluate for a Model whose parameters are all on the servers.
 func (e *evaluator) evaluateUnits(ctx context.Context, units []plan.Unit) error {
-	// Some models give their training error without being read. That leaves the units of the other sets.
+	// A FitRecorder, such as lsi with its singular values, has a few parameters that say how well it fits the training
+	// rows. Its training units are then evaluated without reading the rest, which leaves the units of the other sets.
 	units, err := e.evaluateRecordedFit(ctx, units)
 	if err != nil || len(units) == 0 {
 		return err
@@ -141,7 +142,8 @@ func (e *evaluator) evaluate(ctx context.Context, u plan.Unit, model evaluationM
 		// Rows are also collected if their parameters must be fetched, which saves round trips.
 		if model.weights == nil || runs || joined {
 			collectRows(&collected, rows, s, keep)
-			// The rows wait until they have collectedNonzeros nonzeros, or the unit ends.
+			// The rows wait until they have collectedNonzeros nonzeros, or the unit ends. That limit keeps the weights
+			// that they use within 128 MiB.
 			if collected.Rows() == 0 || len(collected.Columns) < e.reader.collectedNonzeros() && i+1 < len(measured) {
 				continue
 			}

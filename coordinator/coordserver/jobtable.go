@@ -150,7 +150,9 @@ func (t *jobTable) checkResume(r *parleyv1.SubmitRequest, owner string, j *job.J
 	return nil
 }
 
-// ofRun returns the job with a client's run ID, or nil. Each token has its own IDs, except for jobs with the same output.
+// ofRun returns the job with a client's run ID, or nil. A run ID is a name that the client gives to a submission, so
+// that it may send that twice without starting a second job. An empty one matches no job. Each token has its own IDs,
+// except for jobs with the same output.
 func (t *jobTable) ofRun(run, owner string, j *job.Job) *jobRecord {
 	for _, rec := range t.all {
 		if run != "" && rec.run == run && (rec.owner == owner || rec.sharesOutput(owner, j)) {

@@ -11,7 +11,7 @@ import (
 // workers' changes. With gradientSGD, workers push gradients and the server takes the step.
 //
 // A key is one parameter. These rules store, pull and push a single float for each (Slots, Pulled, Pushed). A lazy
-// rule leaves alone the keys that a round does not touch.
+// rule leaves alone the keys that a round does not touch. A rule is Local if the workers take the steps.
 //
 // In a step, state has the worker's n weights, index and values are the nonzeros of a row, and gradient is the
 // derivative of its loss with respect to the margin. The server calls Combine once a round, to compute the weights dst
@@ -55,7 +55,9 @@ func (r sgd) StepFactors(state []float32, n int, index []uint32, values, sums []
 // Steps is the mean rows of a worker, p.rate the learning rate times the L2 strength, and f the key's own factor on the
 // penalty (round.Factors), or 1. m is the number of workers that touched the key. The mean over m workers moves a rare
 // key further for each row than a frequent one, so p.shares penalizes it more to match: of W workers, shares[m] is
-// (W+1)/(m+1), and shares[0] is W.
+// (W+1)/(m+1), and shares[0] is W. If each worker touches the key independently with probability q, the mean applies
+// the fraction P(m>0)/E(m) of the summed gradients. shares[m]/W has that expectation for every q, so the gradient and
+// the penalty balance at the optimum.
 func (r sgd) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	linalg.AddMean(dst, src, change, touched)
 	if p := r.penalty; p.rate > 0 {

@@ -12,11 +12,12 @@ import (
 // The vectors are divided among the ranges. A slot is one vector, with a float for each parameter (key), and a Block is
 // some adjacent keys of a range. SlotTrial has the point that the workers have just evaluated, SlotPoint the last
 // accepted one, and SlotGradient the gradient there. SlotWork is the vector that the recursion transforms.
+// linalg.Axpy(dst, y, x, a) sets dst to y + a·x.
 
 // Recursion is the scalar state of the two-loop recursion (Nocedal and Wright, "Numerical Optimization", algorithm
 // 7.4), which multiplies the gradient g by an approximation of the inverse Hessian. That approximation is the solver's
 // preconditioner P, corrected by the history: the pairs of s_i and y_i, which are the changes of the point and of the
-// gradient i steps ago.
+// gradient i steps ago. Pair 0 is the latest.
 //
 // The textbook form takes one dot product after another, each of which would be an exchange among all ranges. Here each
 // loop is expanded in terms of the products s_i·y_j, so that it needs only one. A solver finds a direction as follows:
@@ -24,7 +25,8 @@ import (
 //  1. It puts g into SlotWork, and adds up SumProducts over all blocks.
 //  2. It calls FirstLoop with the totals, and SubtractChanges for each block. SlotWork then holds q = g - Σ α_i·y_i.
 //  3. It replaces q by P·q, and adds up y_0·P·y_0 for SetScale, and y_i·P·q for each pair.
-//  4. It calls SecondLoop with the latter, and AddSteps for each block. SlotWork then holds the direction over Scale.
+//  4. It calls SecondLoop with the latter, and AddSteps for each block. SlotWork then holds H·g / Scale, where H is
+//     that approximation. This points uphill, so the line search subtracts a multiple of it from the point.
 //
 // The fields are exported so that a solver can store them in its checkpoints.
 type Recursion struct {

@@ -7,7 +7,10 @@ package quasinewton
 // The solver is L-BFGS on one range. A key is a parameter, a block is some adjacent keys, and a slot is a vector with a
 // float for each key. slotPoint has the accepted point, which is the best so far, and slotGradient the gradient there.
 // slotTrial has the trial point, which the workers evaluate next. line.SetTrial puts it a step away from the accepted
-// point if line.Stepped(), and otherwise at that point. The L1 strength of a key is s.l1 times its factor. It applies
+// point if line.Stepped(), and otherwise at that point.
+//
+// The L1 penalty is Σ s.l1·b.factor(i)·|w_i|. Training uses standardized features, and the factor of a key converts a
+// penalty that is meant for the weight of the raw feature. It is 1 if there is nothing to convert. The penalty applies
 // to b.penalized(), the start of the block, which normally excludes the biases.
 
 // pseudoGradient returns the derivative of the objective, including the L1 penalty, for the block's key i. At a weight

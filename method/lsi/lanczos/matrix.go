@@ -63,12 +63,16 @@ func symmetrize(a []float64, n int) {
 // gradedEigen returns the descending eigenvalues of the symmetric n×n matrix a in the basis z, and the eigenvectors as
 // combinations of z's columns. An eigensolver's errors follow the largest value, so the values that are far below it
 // are computed again within their own subspace.
+//
+// z is n×n too. The values are those of zᵀ·a·z. If y has its eigenvectors as columns, then vectors is the n×n matrix
+// z·y, whose column j belongs to values[j].
 func gradedEigen(a, z []float64, n int) (values, vectors []float64) {
 	// A value below this share of the largest has lost 6 of its 16 digits, and is left to the next turn of the loop.
 	const far = 1e-6
 	values = make([]float64, 0, n)
 	vectors = make([]float64, n*n)
 	for left := n; left > 0; left = n - len(values) {
+		// z has left columns here. Eigen returns descending eigenvalues, and their eigenvectors as the columns of y.
 		some, y := linalg.NewSpectrum(mirror(inBasis(a, z, left), left), left).Eigen(left)
 		large := 1
 		for large < left && (some[large] > float64(far*some[0]) || some[0] <= 0) {
