@@ -75,7 +75,11 @@ func (s *Schema) newRowParser(m *plan.Manifest) *rowParser {
 	r.jsonl.Vectors = s.vectors
 	r.jsonl.Tags = func(name string) bool { return slices.Contains(s.Tags(), name) || s.policy.KeepsArrays(name) }
 	r.jsonl.Lists = s.policy.KeepsLists
+	// MatchesNames says that the job matches columns by name in any case. exactFields has the case-folded names of the
+	// fields that nevertheless match only as they are spelled.
 	r.jsonl.AnyCase = func(name string) bool { return s.policy.MatchesNames && !s.exactFields[table.Fold(name)] }
+	// MarksPlain marks the cells that are JSON numbers and not strings, so that their point is read as a decimal
+	// point.
 	r.jsonl.MarksPlain = s.source.Fitted != nil // the model may know a column with decimal commas
 	return r
 }
@@ -138,6 +142,8 @@ func (r *rowParser) parseCells(run rowRun, want []int) error {
 	switch r.schema.format.Name {
 	case "libsvm": // its only columns are the qid, or the kept cells of a file with wide vectors
 		libsvm.Queries(&r.table, &r.offsets, run.data)
+		// Keep names the columns whose raw values the caller wants beside the features. The conversion to libsvm has
+		// added them to each line.
 		if n := len(r.schema.source.Keep); n > 0 && r.schema.Wide().Vector != "" {
 			r.table.Columns = vectorcell.KeptCells(run.data, n)
 		}

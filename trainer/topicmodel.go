@@ -36,7 +36,7 @@ func (r *modelReader) topicBatchColumns() int {
 
 // topicBatchBytes returns the memory of a batch. It may exceed topicBatchColumns in two cases. A batch may always have
 // twice the columns of its longest row, for which the mean (RowValues) stands here. And sumColumns reads at least
-// ScanAlignment columns at a time.
+// ScanAlignment (1,024) columns at a time, since models may round their sums after so many.
 func (r *modelReader) topicBatchBytes() int64 {
 	p := r.config.Plan
 	return pulledKeyBytes * int64(p.Width) * max(int64(r.topicBatchColumns()), 2*p.RowValues(), ScanAlignment)
@@ -78,7 +78,9 @@ func (r *modelReader) newFinishFunc(ctx context.Context, f Finisher, scan Column
 	convert, err := f.Finish(tail, scan)
 	return func(weights []float32) {
 		n := len(weights) - len(tail)
-		convert(0, weights[:n]) // all terms of a topic model are converted alike
+		// The first argument is the number of the first column. It does not matter, since all terms of a topic model
+		// are converted alike.
+		convert(0, weights[:n])
 		copy(weights[n:], tail)
 	}, err
 }

@@ -39,7 +39,7 @@ func (c *pausableClock) at(now time.Time) time.Time {
 
 const (
 	// minPause is the gap between two calls from which the process counts as paused. Ticks call the clock every
-	// tickEvery, and one that is merely late is no pause.
+	// tickEvery, which is 100 ms, and one that is merely late is no pause.
 	minPause = 4 * tickEvery
 	// safeSilence is how long the coordinator may be silent without losing its nodes. It is a little less than the 4 s
 	// for which an agent waits for an acknowledgement. After that, agents disconnect, but keep their work for

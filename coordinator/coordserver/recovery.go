@@ -190,6 +190,8 @@ func (r *jobRecord) loadState(dir string) (stored jobStateFile, err error) {
 		return stored, fmt.Errorf("it belongs to job %q", stored.ID)
 	}
 	r.submitted = stored.Submitted
+	// run is the client's run ID, by which a repeated submission is recognized. user names the submitter, and owner
+	// the submitter's token. pass is the secret that gives the job's nodes access to its parameters.
 	r.run = stored.Run
 	r.user = stored.User
 	r.owner = stored.Owner
@@ -206,6 +208,8 @@ func (r *jobRecord) loadState(dir string) (stored jobStateFile, err error) {
 	if err == nil {
 		r.job = j
 		r.spec = stored.Spec
+		// This is the digest of the job before the versions of its tables, such as those of Delta Lake, were fixed in
+		// it. A repeated submission is compared with that.
 		r.unpinnedDigest = stored.Unpinned
 		r.delivery = stored.Delivery
 		r.sharing = stored.Sharing

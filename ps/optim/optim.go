@@ -45,6 +45,9 @@ type Rule interface {
 
 // RoundInfo describes the round that a rule applies. In SSP and ASP, the server applies each contribution by itself, as
 // a round of its own.
+//
+// DeferredL2 postpones the L2 penalty of an untouched key until the key is read. Each round has an amount of penalty,
+// and Clock sums these amounts, so a key still owes what Clock has grown by since it was last touched.
 type RoundInfo struct {
 	Number int64   // the number of updates before this one: of rounds, or in SSP and ASP of contributions
 	Turn   int64   // the position in the run, in rounds from 0; in SSP and ASP, Number divided by the workers
@@ -53,7 +56,7 @@ type RoundInfo struct {
 	Steps  float64 // the mean number of rows of a worker, counting those without rows too
 	Clock  float64 // the running total of DeferredL2's penalty after the round; 0 under other rules
 
-	Factors PenaltyFactors // the penalty factors of the keys that Combine is given
+	Factors PenaltyFactors // by key, f multiplies the L1 penalty and f² the L2 penalty; empty if every f is 1
 }
 
 // New returns the rule that the settings ask for. Its errors are Invalid and name
@@ -108,7 +111,11 @@ func New(s Settings) (Rule, error) {
 // l2Step is the server's implicit step on the L2 penalty l2/2·w², under a rule with local steps. A weight that m of W
 // workers have touched is divided by 1 + RoundInfo.Steps·rate·shares[m]. The shares make up for averaging the changes
 // of m workers, which moves a rare key further for each row than a frequent one. They are W·f(m), with f(0) = 1 and
-// otherwise f(m) = (1 + 1/W)/(1 + m), as the package comment derives.
+// otherwise f(m) = (1 + 1/W)/(1 + m). AdaGrad divides the rate by the square root of the key's accumulator.
+//
+// If each worker touches a key with probability q, averaging moves it by P(m>0)/E(m) = (1 - (1-q)^W)/(W·q) of the sum
+// of its gradients. f is the function whose expectation is that fraction for every q, so the penalty is scaled like
+// the gradients, and the two balance at the optimum. Steps·W is the number of rows of the round.
 type l2Step struct {
 	rate   float64   // the rule's learning rate times l2; 0 without a penalty
 	shares []float64 // W·f(m), by m; only the element 1 if Settings.Workers is 0

@@ -166,7 +166,8 @@ func (s *Server) handle(x *rangeRequest, out *replyQueue) {
 	}
 	// Without the memory, admitPush evicts the job from this server, and serveRequest then rejects the push.
 	s.admitPush(x)
-	// This is a generous estimate in bytes, which only decides how soon the guard measures the memory again.
+	// This is a generous estimate of 16 bytes for each value, which only decides how soon the guard measures the
+	// memory again.
 	buffers := growthPerValue * int64(len(x.request.Values))
 	if grown := s.serveRequest(x, out); s.memory != nil {
 		s.memory.Grew(max(buffers, grown))
@@ -241,6 +242,9 @@ func (h *hostedRange) digestLocked(r *wire.Request, w responseTarget) {
 }
 
 // contributionOf returns the push of a request. The range releases the request's memory when it is done with it.
+//
+// A push may be the sum of consecutive workers. Worker and Term are then those of the first, and Others has the terms
+// of the rest. Checked says, here and in a pull, that the range need not verify the Offsets, which are its key list.
 func contributionOf(r *wire.Request) ps.Push {
 	p := ps.Push{
 		Worker:  r.Worker,

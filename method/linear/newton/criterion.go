@@ -24,6 +24,9 @@ import (
 //     the squared loss, whose dispersion is instead the variance of the residuals, 2·loss.
 //   - Criterion says that the job chooses its penalty in this way. Barrier is above 0 if the Newton steps are damped,
 //     that is, shortened by adding curvature to each row.
+//
+// The dispersion is the number by which a row's loss is divided to give its negative log-likelihood, up to a constant.
+// It is 1 for the logistic loss. With sample weights w, the effective number of rows is (Σw)²/Σw².
 
 // The criterion is evaluated on a grid of levels. A level multiplies the initial L2 strength by 10^level. A point of
 // the grid costs no pass, so the grid is wide and fine.
@@ -65,7 +68,8 @@ func (g *GLM) selectPenalty(totals []float64) bool {
 	least := math.Inf(1)
 	for at := highestLevel; at >= lowestLevel; at -= levelStep {
 		fit, freedom := path.at(timesPowerOfTen(g.l2, at))
-		score := fit + float64(freedom*g.noise(fit))       // AIC, in units of the mean loss
+		score := fit + float64(freedom*g.noise(fit)) // AIC, in units of the mean loss
+		// Generalized cross-validation is fit/(1 - freedom/rows)², which approximates the leave-one-out loss.
 		if rest := 1 - freedom/g.Rows; g.Dispersion == 0 { // the squared loss gets generalized cross-validation
 			score = max(fit, 0) / float64(rest*rest)
 		}
@@ -141,6 +145,10 @@ func (g *GLM) newRidgePath(loss float64) *ridgePath {
 }
 
 // at returns the training loss and the effective degrees of freedom at the optimum for a penalty.
+//
+// Along an eigenvector with eigenvalue e, gradient g and distance d, a step s changes the loss by g·s + e·s²/2, and
+// the penalty is l2·(d + s)²/2. Their sum is least at s = -(g + l2·d)/(e + l2). The penalty shrinks the fit in this
+// direction by the factor e/(e + l2), so the direction counts as that fraction of a degree of freedom.
 func (p *ridgePath) at(l2 float64) (loss, freedom float64) {
 	loss = p.loss
 	freedom = p.biases

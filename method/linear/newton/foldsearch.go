@@ -15,6 +15,9 @@ import (
 //
 // The objective is the mean loss plus the penalty. The trial point is the weights that a pass evaluates, and becomes
 // the accepted point (SlotPoint) if it lowers the objective. GLM.threshold is the largest decrease that is negligible.
+// That is about tolerance² of what the model has gained since its start, or of the noise if that is larger. GLM.noise
+// is the dispersion divided by the effective number of rows. The dispersion is the number by which a loss is divided
+// to give a negative log-likelihood: 1 for the logistic loss, and the variance of the residuals for the squared loss.
 //
 // The field level is the exponent of 10 in the strength, and so falls from 0. depth counts the recorded levels, and
 // path and heldOutLoss have the mean and the summed validation loss of each. fold() is above 0 until the search ends.
@@ -142,8 +145,7 @@ func (s *foldSearch) Move(totals []float64) {
 			accepted = append(accepted, m)
 		}
 	}
-	// The first fold stands for all. Its dispersion, the factor between a loss and a negative log-likelihood, enters
-	// noise.
+	// The first fold stands for all. Its dispersion enters noise.
 	s.objective = s.models[0].objective
 	s.dispersion = s.models[0].dispersion
 	decrease := s.solveFolds(accepted)

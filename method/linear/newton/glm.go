@@ -23,8 +23,9 @@ import (
 //   - Exact says that workers push the whole Hessian, and Damped that they may add curvature to it, beginning with the
 //     amount Barrier. Thorough says that the model is small enough to resolve nearly collinear columns.
 //   - Prior says that the penalty pulls towards the initial parameters, as in a warm start.
-//   - Rows is the effective number of training rows, and Dispersion the factor between a loss and a negative
-//     log-likelihood. Dispersion is 0 for the squared loss, where it is estimated from the residuals.
+//   - Rows is the effective number of training rows, (Σw)²/Σw² for sample weights w. Dispersion is the number by which
+//     a loss is divided to give a negative log-likelihood, such as 1 for the logistic loss. It is 0 for the squared
+//     loss, where it is estimated from the residuals.
 //   - The null model has only a bias. NullLoss is its mean loss above that of a perfect model. Deviance is half its
 //     mean deviance, and is set only for losses whose dispersion falls as the fit improves, such as those of counts.
 //   - Mean is the mean label, or the share of the rarest class. It is 0 if the optimum need not match it.
@@ -229,8 +230,9 @@ func (g *GLM) evaluateTrial(totals []float64) {
 	best := g.objective
 	// iterations counts the accepted points of this minimization. Each fold, L2 level and smoothing stage has its own.
 	first := g.iterations == 0
-	// accepts is the Armijo condition: the objective must fall by a share of linearChange, its first-order prediction.
-	// The first point always passes. After a rejection, a damped loss gets more damping, and a shorter step is tried.
+	// accepts is the Armijo condition: the objective must fall by 10⁻⁴ of linearChange, its first-order prediction.
+	// The first point always passes, and so does one with a shorter gradient whose objective is equal up to rounding.
+	// After a rejection, a damped loss gets more damping, and a shorter step is tried.
 	if !g.accepts(objective, g.linearChange(), totals[termGradient]) {
 		g.raiseDamping()
 		g.backtrack(objective)
@@ -261,7 +263,7 @@ func (g *GLM) evaluateTrial(totals []float64) {
 // matches the mean label. biases is the squared norm of the biases' gradient.
 func (g *GLM) converged(decrease, biases float64) bool {
 	// Rounding the corner changes the loss in proportion to its width, so a later stage needs no more accuracy than a
-	// small share (stageTolerance) of that width.
+	// small share (stageTolerance, 10⁻³) of that width.
 	if g.smoothingStage > 0 {
 		return decrease <= float64(stageTolerance*g.smoothingWidth())
 	}
@@ -307,7 +309,8 @@ func (g *GLM) continueConjugate(totals []float64) {
 	if g.Thorough {
 		share = thoroughForcing
 	}
-	// truncates says that the gain was small against the mean gain of the steps so far, so another is not worth a pass.
+	// truncates says that the gain was at most 0.3 of the mean gain of the steps so far, so another is not worth a
+	// pass. maxCGSteps is 250, and ends steps that might go on forever if the objective has no minimum.
 	solved := g.truncates(gain) && next <= float64(share*g.firstResidual)
 	if solved || next == 0 || g.cgSteps >= maxCGSteps {
 		g.startLineSearch()

@@ -18,6 +18,11 @@ import (
 // direction. slotMean has the mean of each parameter's column. The history has room for History pairs of s_i and y_i,
 // of which Kept are in use. The first loop subtracts Alpha[i]·y_i from the vector, and the second adds multiples of the
 // s_i. The trial point is the weights that the workers evaluate next.
+//
+// This is the two-loop recursion of L-BFGS, which multiplies the gradient g by an estimate of the inverse Hessian. The
+// first loop goes from the latest pair to the oldest, and Alpha[i] = s_i·q / (s_i·y_i), where q is what the later
+// pairs have left of g. The second goes back, and adds (Alpha[i] - y_i·r / (s_i·y_i))·s_i to r, which begins as the
+// preconditioned q times Scale.
 
 // recursionFields lists the state of these rounds, in the order in which checkpoints store it.
 func (s *solver) recursionFields() record.Fields {

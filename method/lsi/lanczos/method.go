@@ -46,9 +46,9 @@ func ForJob(j *job.Job, keys param.Key) (*Lanczos, error) {
 func (l *Lanczos) measuresByBlock(j *job.Job, keys param.Key) bool {
 	// With more columns than this, a panel of 64 vectors has over 32 MiB, of which a trainer holds several copies.
 	const manyColumns = 1 << 17
-	// left is the passes that the iteration would keep. They must be amplePasses, clearly more than it takes on text. A
-	// huge model, of over MaxDenseKeys parameters, settles for PassesToVectors, the fewest that give a vector for each
-	// topic.
+	// left is the passes that the iteration would keep. They must be amplePasses = 30 + 2·Basis/Block, which is 30
+	// more than it takes to fill the basis twice, and clearly more than it takes on text. A huge model, of over
+	// MaxDenseKeys (2²⁸) parameters, settles for PassesToVectors, the fewest that give a vector for each topic.
 	left := l.Passes - (l.Topics+l.Block-1)/l.Block
 	affordable := left >= l.amplePasses() || keys > plan.MaxDenseKeys && left >= j.Model.PassesToVectors()
 	// HasUndividedPasses marks a job from an older release, which must keep its wide panel to give the same model.
@@ -72,8 +72,8 @@ func (l *Lanczos) Worker(h *trainer.Host) trainer.FullBatch {
 func (l *Lanczos) Pulled() int { return 1 }
 
 // Check implements ps.FullBatch. A range must have all parameters of each of its columns of the data. It must also
-// begin at a multiple of leafRows columns: sums over the rows of the basis add groups (leaves) of so many in a fixed
-// order, and a divided leaf would make their rounding depend on the ranges.
+// begin at a multiple of leafRows (256) columns: sums over the rows of the basis add groups (leaves) of so many in a
+// fixed order, and a divided leaf would make their rounding depend on the ranges.
 func (l *Lanczos) Check(spec ps.Spec) error {
 	if leaf := param.Key(leafRows * l.stride()); spec.Span.Lo%leaf != 0 {
 		return fmt.Errorf("parameters %v do not start at a multiple of %d", spec.Span, leaf)
@@ -92,7 +92,8 @@ func (l *Lanczos) widestPanel() int { return max(l.Block, min(l.Together, l.Topi
 // vectors by which slow convergence may enlarge the basis.
 func (l *Lanczos) Bytes(spec ps.Spec) int64 {
 	// Penalized is the number of parameters that belong to columns of the data, in all ranges together. The number of
-	// extra vectors is that of the last pass, when it is largest.
+	// extra vectors is that of the last pass, when it is largest. It is 0 before the pass amplePasses, and from then
+	// on as many whole Blocks as fit within 512 vectors and 32 MiB.
 	extra := l.extraColumns(l.Passes, shape{columns: max(1, int64(spec.Penalized)/int64(l.stride()))})
 	bytes := spec.FullBytes() + 4*int64(spec.Span.Len()/l.stride()*(2*l.widestPanel()+extra))
 	if spec.Span.Lo > 0 {
