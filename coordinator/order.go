@@ -41,7 +41,8 @@ type Member struct {
 	Counters Counters
 	// MemoryLimit is the number of bytes that it could use at its last heartbeat, or 0 if that is unknown.
 	MemoryLimit int64
-	// Memory is the same if no other program used any, which does not change.
+	// Memory is the number of bytes that it could use if no other program used any, or 0 if that is unknown. The node
+	// reports it once, when it registers.
 	Memory int64
 	// Unreachable says which node cannot reach which address, if this one gets no work for that reason.
 	Unreachable string
@@ -118,8 +119,9 @@ func (o Order) Durable() bool { return o.Stream != nil && o.Stream.Step != nil |
 // not know of the second fit would take its ranges for those of the first.
 func (o Order) EndsFirstFit() bool { return o.End != nil && o.End.Refit }
 
-// Binding reports whether an order may be sent only after the machine's state is persisted, so that the
-// next coordinator knows which replicas are valid. Later orders of the same job wait too.
+// Binding reports whether an order changes which replicas are valid. In a Raft group it may be sent only after the
+// machine's state is persisted, so that the next leader knows them. Later orders of the same job wait too. A single
+// coordinator does not store the list of replicas, and so need not wait.
 func (o Order) Binding() bool {
 	return o.Copy != nil || o.Promote != nil || o.Yield != nil || o.Create != nil
 }
@@ -334,6 +336,7 @@ type Event struct {
 
 	// ModelSHA256 is the hash of the model that was saved.
 	ModelSHA256 string
-	// Decision has the parts of the message of a decision.
+	// Decision has the subject, the value and the reason of an automatic choice, such as that of a setting or of a
+	// column's type, so that programs need not parse Message.
 	Decision artifact.Decision
 }

@@ -69,9 +69,11 @@ const (
 // range is moving.
 func (p *Placement) maintainReplicas() {
 	r := p.ranges
+	// The ranges are ready when every server has created or restored those that it is to hold.
 	if p.job.Run.Replicas < 2 || !r.ready() {
 		return
 	}
+	// patience is the tolerated delay. rate is the mean number of rounds a second since training last started.
 	patience := minReplicaWait
 	if rate := p.checkpoints.rate.perSecond(p.now, r.version()); rate != 0 {
 		rounds := time.Duration(replicaWaitRounds / rate * float64(time.Second))
@@ -92,6 +94,7 @@ func (p *Placement) maintainReplicas() {
 	if v := r.moving; v != nil && v.arrived && v.replica.node == "" {
 		r.handleArrival(v, pool)
 	}
+	// pausedUntil is the end of the backoff after a failed move or replication.
 	if r.moving != nil || p.now.Before(r.pausedUntil) {
 		return
 	}
@@ -173,7 +176,8 @@ func (r *rangeSet) stopReplication(id param.RangeID) {
 	r.send(r.servers[id], Order{Copy: &ReplicateOrder{Range: id}})
 }
 
-// abandonReplica lets a range continue without its replica. It gets a new one after a backoff.
+// abandonReplica lets a range continue without its replica. It gets a new one after moveBackoff, one second, so
+// that a lasting error is not retried with each input.
 func (r *rangeSet) abandonReplica(id param.RangeID, why string) {
 	r.stopReplication(id)
 	r.status[id].Waited = 0

@@ -31,16 +31,17 @@ type waitTracker struct {
 	waitReason
 	// lastUpgradeWait is when the job last waited for nodes that needed an upgrade, and zero if it never did.
 	lastUpgradeWait time.Time
-	// falseStartSince is since when the job has had a false start (see checkFalseStart), and zero if it does not.
+	// falseStartSince is since when the job has had a false start, and zero if it does not. In a false start, the job's
+	// only servers or trainers have proved unreachable before it finished a round, so it waits for nodes again.
 	falseStartSince time.Time
 }
 
 // waitReason says whom a job is waiting for, why, and since when. During training the timer restarts with
 // each version that all ranges reach.
 type waitReason struct {
-	// owner is Status.Owner.
+	// owner says whom the job waits for, usually as node names with commas. It is "" once the job is over.
 	owner string
-	// why is Status.Why.
+	// why says what the job waits for the owner to do, such as "writes the model".
 	why string
 	// version is that of the ranges in the phase Training, and otherwise 0.
 	version param.Version

@@ -22,7 +22,8 @@ import (
 //     tail is the keys after the last column, such as the biases.
 //   - The servers' weights become those of the saved model in up to three steps. A Finisher changes their form, as from
 //     counts to probabilities. A scaling.Conversion undoes the standardization of the rows. A correction of the bias
-//     undoes the downsampling of negative rows.
+//     undoes the downsampling of negative rows. Keeping the share data.negative_rate of them divides the odds of every
+//     row by that rate, so the correction adds its logarithm.
 //   - A model is read whole, or per shard: then some rows at a time are renumbered to the columns that they use, which
 //     their Names list, and only these columns are fetched. Topic models (inParts) decide that by their memory, in
 //     topicmodel.go.
@@ -108,8 +109,8 @@ func (r *modelReader) readModel(ctx context.Context, perShard bool, reader int) 
 }
 
 // evaluationBytes returns the least memory with which the model can be evaluated. readKeyBytes is the memory for
-// reading one parameter, which is both in a response and in the joined result. PartsOnWorkers marks a kind such as als,
-// whose workers hold parts of the model, and User a user's own model.
+// reading one parameter, 8 bytes, since its float32 is both in a response and in the joined result. PartsOnWorkers
+// marks a kind such as als, whose workers hold parts of the model, and User a user's own model.
 func (r *modelReader) evaluationBytes() int64 {
 	switch {
 	case r.config.Plan.Job.Model.About().PartsOnWorkers: // a few copies of one range, since the rest can be on disk

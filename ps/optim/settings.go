@@ -28,11 +28,23 @@ type Settings struct {
 	Gradient bool     // makes sgd and adagrad gradient rules, which the other kinds always are
 
 	// These are for local rules, whose workers take steps on their own copy of the parameters.
-	Workers      int     // the number of workers; 0 if every worker touches all keys in every round
-	Adaptive     bool    // adagrad normalizes the features and lets its rate decay (normalizedAdaGrad)
-	Damping      float64 // if above 0, adagrad has this epsilon and lets its rate decay (dampedAdaGrad)
-	Cooled       bool    // sgd applies a falling share of the changes in the last rounds (cooledSGD)
-	SparseStream bool    // the rows are a sparse stream, so Adaptive allows for small batches when it scales features
+
+	// Workers is the number of workers, or 0 if every worker touches all keys in every round. The server averages a
+	// key's changes over the workers that touched it, and needs this number to scale the L2 penalty to match.
+	Workers int
+	// Adaptive selects the adagrad for sparse rows (normalizedAdaGrad), with which one Rate suits any data. It scales
+	// each feature by its largest magnitude in the batch, and in round r of R multiplies the rate by √(1 - r/R).
+	Adaptive bool
+	// Damping, if above 0, selects the adagrad for standardized rows (dampedAdaGrad), and overrides Adaptive. It takes
+	// the place of Epsilon, and is large, so that a key's first gradients do not dominate its weight. The rate decays
+	// by the same formula as with Adaptive.
+	Damping float64
+	// Cooled has the servers of sgd apply a share of the workers' changes that falls towards 0 in about the last
+	// quarter of the run (cooledSGD). The model is then an average over many batches, and not a fit to the last one.
+	Cooled bool
+	// SparseStream says that the rows are a stream of sparse rows, whose batches may be small. In such a batch, Adaptive
+	// raises the scale of a feature with few values, since a value that is small by chance would give it a huge weight.
+	SparseStream bool
 
 	// These are for gradient rules, whose workers push gradients.
 	Decay float64 // decoupled weight decay (Loshchilov, Hutter, ICLR 2019)

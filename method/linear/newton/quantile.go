@@ -11,6 +11,10 @@ import "parley/internal/param"
 // corner is in the unit of the predictions, which for the pinball loss is also that of the loss. Thorough says that the
 // model is small, so that more accuracy is affordable. Steps then usually come from the exact Hessian, and otherwise
 // from conjugate gradients.
+//
+// For the quantile q and e = prediction - label, the pinball loss is (1/2 - q)·e + |e|/2. Smoothing with the width w
+// replaces |e| by s - w - w·ln((w + s)/(2w)), where s = √(e² + w²). The curvature, w/(2s·(w + s)), is then positive
+// everywhere, and is concentrated within about w of the corner.
 
 const (
 	// With Thorough, the stages end when the width is at most exactWidth of both the objective and the first width.
@@ -22,11 +26,13 @@ const (
 	// lastStage has a millionth of the first width, which is near the resolution of float32 parameters.
 	lastStage = 10
 	// A stage after the first has converged when the remaining decrease is at most stageTolerance times its width. The
-	// smoothing itself changes the loss in proportion to the width, so more accuracy would be wasted.
+	// smoothing itself changes the loss in proportion to the width, so more accuracy would be wasted. The remaining
+	// decrease is that of the objective, as the next Newton step predicts it.
 	stageTolerance = 1e-3
 )
 
-// smoothingWidth returns the width of the corner in the current stage. Smoothing is that of the first.
+// smoothingWidth returns the width of the corner in the current stage. Stages count from 0, and g.Smoothing is the
+// width of the first, so this is g.Smoothing / 4^stage.
 func (g *GLM) smoothingWidth() float64 { return param.SmoothingAt(g.Smoothing, g.smoothingStage) }
 
 // nextSmoothingStage continues after a stage has converged, unless the corner is narrow enough. restart begins a new

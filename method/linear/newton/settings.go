@@ -11,12 +11,15 @@ type Settings struct {
 	// L2 is the L2 regularization strength, or the one that a search for it starts from.
 	L2 float64
 	// Tolerance is in (0, 1). Training stops when a step would gain less than its square times the gain so far.
+	// A gain is a decrease of the objective: the one that the next step predicts, or the one since the first point.
+	// Unlike the norm of the gradient, their ratio does not depend on the units of any column.
 	Tolerance float64
 	// Parts is the number of folds for cross-validating L2, or 0 for no cross-validation.
 	Parts int
 	// Passes is the job's limit on passes over the rows, which also bounds the search for L2.
 	Passes int
-	// Solver has the settings that package choice derives from the data. It must not be nil.
+	// Solver has the settings that package choice derives from the data, such as whether steps come from the exact
+	// Hessian or from conjugate gradients, and how many values of L2 the search may try. It must not be nil.
 	Solver *param.NewtonSettings
 }
 
@@ -24,6 +27,9 @@ type Settings struct {
 // one model at a time. With Solver.Damped, workers push the exact Hessian, and can do so for all folds of a
 // cross-validation in one pass. The optimizer is then a foldSearch, which trains the folds' models together. Its errors
 // are Invalid and name the setting.
+//
+// Damping adds curvature to rows where the loss is nearly linear, so that a step does not throw them far across a
+// corner of the loss. It changes the steps, and not the optimum.
 func New(s Settings) (optim.FullBatch, error) {
 	if err := s.Check(); err != nil {
 		return optim.FullBatch{}, err

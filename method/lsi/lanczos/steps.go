@@ -17,7 +17,8 @@ import (
 // blocks of b = Block. In phase 0 of an epoch, which has three rounds, workers compute W = AᵀA·P for the last block P,
 // the panel. Phases 1 and 2 each subtract from W its part within V, with the coefficients H or H', and orthonormalize
 // the rest by a b×b matrix S or S'. Phase 1 subtracts only along N, the last t.near columns of V, and its S is the
-// inverse of a Cholesky factor R.
+// inverse of a Cholesky factor R. That is, H = NᵀW, and R is upper triangular with RᵀR ≈ WᵀW - HᵀH, the Gram matrix of
+// W - N·H. Phase 2 repeats this with all of V, since rounding leaves one projection inaccurate where most of W cancels.
 //
 //   - T = VᵀAᵀAV is stored by the first range alone. Its eigenvectors combine the columns of V into Ritz vectors, which
 //     approximate those of AᵀA. A ritzPairs.combination is the m×n matrix of such coefficients, followed by a row with
@@ -217,9 +218,9 @@ func (t *rangeState) setEigenvalues(values []float64) {
 // Topics while X is examined, and otherwise 0. convergence.go has worker 0's criteria in full.
 //
 // In phase 1, worker 0 pushes the sums of x², x·w, w² and x³ for each column x of X and w of W. They give the singular
-// values and residuals, and the signs that make each sum of cubes positive. The action is accept if all residuals meet
-// the tolerance, or if the iteration has run out of passes. Otherwise it is examine: the ranges then sum XᵀX, XᵀW and
-// WᵀW, from which worker 0 finds the best vectors that X and W can give.
+// values √θ, with θ = x·w / x·x, the residuals ‖w - θ·x‖/‖x‖, and the signs that make each sum of cubes positive. The
+// action is accept if all residuals meet the tolerance, or if the iteration has run out of passes. Otherwise it is
+// examine: the ranges then sum XᵀX, XᵀW and WᵀW, from which worker 0 finds the best vectors that X and W can give.
 //
 // In phase 2, the method ends if X was not examined, or if worker 0 accepts it because it is good enough or cannot be
 // improved. Otherwise worker 0 pushes the two k×k matrices for improve, and the k eigenvalues. With the action refine,

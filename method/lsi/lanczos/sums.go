@@ -10,8 +10,8 @@ import (
 
 // This file computes the sums over all rows of the basis from which worker 0 decides, such as VᵀW and WᵀW. Each range
 // adds up its own rows in partialSums, and attaches the result to worker 0's pull. Worker 0 adds the ranges' results in
-// mergeSums. Both follow one binary tree over leaves of leafRows rows (linalg.TreeSum), so the total has the same bits
-// with any number of ranges and cores.
+// mergeSums. Both follow one binary tree (linalg.TreeSum) over leaves of leafRows = 256 rows, and ranges begin at
+// multiples of that. So the total has the same bits with any number of ranges and cores.
 //
 // V (t.block) is the Lanczos basis, with t.m columns in blocks of Block. W (t.work) is the product of AᵀA with its last
 // block, for the data matrix A. Both have a row for each column of the data, and a range has t.rows of them from
@@ -120,8 +120,9 @@ func (t *rangeState) addMeasured(s *leafScratch, lo, hi int) {
 		linalg.AddMulTransposed(terms[2*k*k:], s.w, k, k, s.w, k)
 		return
 	}
-	// The first three give each topic's singular value and residual. The sign of a singular vector is arbitrary, and
-	// the sum of cubes picks the one that makes its heaviest elements positive.
+	// The first three give each topic's squared singular value, the Rayleigh quotient θ = xw/xx, and its residual
+	// ‖w - θ·x‖/‖x‖ = √(ww/xx - θ²), which is 0 for an exact eigenvector. The sign of a singular vector is arbitrary,
+	// and the sum of cubes picks the one that makes its heaviest elements positive.
 	xx := terms[:k]
 	xw := terms[k : 2*k]
 	ww := terms[2*k : 3*k]
