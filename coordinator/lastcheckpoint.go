@@ -67,9 +67,11 @@ func (b *checkpointer) finishFailure(p progress) {
 	b.dropUnreachable(last)
 	switch {
 	// The checkpoint is complete, is no longer possible, or has exceeded the timeout for writing one.
+	// That timeout is writeFactor (20) times limits.Checkpoint (15 s by default), or 5 minutes, and covers all tries.
 	case b.covers(last) || !b.atRest() || b.now.Sub(f.since) > writeFactor*b.limits.Checkpoint:
 		b.fail(f.cause)
 	case b.running != nil || b.ranges.moving != nil: // wait for it to end
+	// Tries is 4 by default. lastError says why the last checkpoint has failed, and lastEnded is when it ended.
 	case f.tries >= b.limits.Tries:
 		b.fail(fmt.Errorf("%w; the last checkpoint has failed too: %s",
 			f.cause, cmp.Or(b.lastError, "it was interrupted")))

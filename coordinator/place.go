@@ -7,6 +7,12 @@ package coordinator
 // node's cores and their relative speed, from which sharesOf computes the quotas. A team is a run of consecutive
 // workers whose contributions a trainer adds up and pushes as one. Teams are the subtrees of a binary tree over all
 // workers, so a node pushes least if its workers are consecutive, and begin at a multiple of a large power of two.
+//
+// A unit uses at most one core, so a node computes n > 0 units in the time max(n, cores) / (cores·speed). An aligned run
+// of n workers has a team for each bit that is set in n, and pushing them adds teamCost·teams / cores. sharesOf gives
+// each unit to the node that would finish computing it first. If teamCost is above 0, it also tries that with 2, 4, 8
+// or more units at a time, which gives fewer teams. It prefers those quotas if the last node then finishes earlier, or
+// if the nodes are equal and would otherwise send too much.
 
 import (
 	"cmp"

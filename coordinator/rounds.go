@@ -21,6 +21,7 @@ import (
 
 // apply assigns the workers whose terms all servers have raised. A server that rejects a fence counts as lost. The job
 // fails instead if that has happened limits.Tries times since training last resumed, or if the server is full.
+// Tries is 4 by default.
 func (f FenceResponse) apply(m *Machine, from *member) {
 	if f.Err != nil {
 		m.recovery.rejectedFences++
@@ -113,8 +114,8 @@ func (p NodeProgress) apply(m *Machine, from *member) {
 	}
 	for _, s := range p.Ranges {
 		m.ranges.updateStatus(from.Node, s)
-		// An idle machine skips most of its steps. If a range has waited long for its replica, they must run, since
-		// maintainReplicas may have to drop that replica.
+		// Waited is how long the range's server has held back a response for its replica. Beyond minReplicaWait, one
+		// second, maintainReplicas may have to drop that replica. An idle machine would skip that step.
 		m.idle = m.idle && s.Waited <= minReplicaWait
 	}
 	if m.data.plan == nil {

@@ -9,6 +9,9 @@ package coordinator
 // Bad rows are left out and reported (quarantined), and a segment's Rejected messages, which could not even be decoded,
 // count as such. s.learned is the progress before the step. It groups the scores into windows of consecutive rows.
 // s.failure ends the job once what it has learned is saved.
+//
+// s.Log lists the segments in order, from that of the newest checkpoint on. The pending ones are at its end, so
+// shortening it by their number drops them.
 
 import (
 	"fmt"
@@ -40,8 +43,8 @@ type streamStep struct {
 // beginStep plans the next step of a segment, and creates the units that score its rows.
 func (s *streamWorkflow) beginStep(e logEntry) {
 	p := s.data.plan
-	// The step begins after the Shards of the segment that are learned already. Its size may depend on the rows learned
-	// so far.
+	// The step begins after the Shards of the segment that are learned already. Its size grows with the rows learned
+	// so far: it has about a quarter as many, within fixed bounds, and never goes beyond its segment.
 	step := p.NextStep(e.Number, e.Rows, s.learned.Shards, s.learned.Total.Rows, s.learned.Round)
 	// This is the plan of the step alone. Its rounds continue the numbers of those before it.
 	made, _ := p.ForStep(step)
@@ -160,6 +163,8 @@ func (s *streamWorkflow) finishStep(step *streamStep) {
 		return
 	}
 	s.step = nil
+	// A window is full when it has a quarter as many rows as came before it, but at least 1,000 and at most 2²⁰.
+	// Closing it records its metrics.
 	if s.learned.windowIsFull() {
 		s.learned.closeWindow(s.now, &s.drift)
 	}
@@ -180,7 +185,7 @@ func (s *streamWorkflow) reportStep(step *streamStep, bad []plan.BadRow) {
 			s.emit(Event{Kind: "quarantine", Message: "skipped: " + gone.Message})
 		}
 	}
-	// The status shows the latest statusBadRows bad rows, and the events list the first maxReportedRows.
+	// The status shows the latest statusBadRows (5) bad rows, and the events list the first maxReportedRows (1,000).
 	s.quarantine = append(s.quarantine, bad...)
 	s.quarantine = append([]plan.BadRow(nil), s.quarantine[max(0, len(s.quarantine)-statusBadRows):]...)
 	bad = bad[:min(len(bad), maxReportedRows-s.Examples)]
@@ -193,6 +198,7 @@ func (s *streamWorkflow) reportStep(step *streamStep, bad []plan.BadRow) {
 	if s.Examples == maxReportedRows {
 		text += "; further ones are only counted"
 	}
+	// All such events but the job's first are Routine, which keeps them out of the recent events in the status.
 	s.emit(Event{Kind: "quarantine", Set: plan.SetTrain, Rows: bad, Message: text, Routine: s.Examples > len(bad)})
 }
 

@@ -81,9 +81,9 @@ func newCodedRows(p *plan.Plan, shards ShardLoader, budget *rowstore.Budget, dir
 	if !ok || !method.FullBatch() || method.ReadsOnce || loader.BlockRows() == 0 {
 		return nil
 	}
-	// A table of fewer than plan.CodedRows rows has blocks that are too short for values to recur, so dictionaries
-	// would not pay. Dense columns, which have a number in every row, need no recurring values. So the quasi-Newton
-	// method (Solver.Path) gains from blocks of any length if most columns are dense.
+	// A table of fewer than plan.CodedRows (2¹⁸) rows has blocks that are too short for values to recur, so
+	// dictionaries would not pay. Dense columns, which have a number in every row, need no recurring values. So the
+	// quasi-Newton method (Solver.Path) gains from blocks of any length if most columns are dense.
 	dense := p.Job.Run.Solver != nil && p.Job.Run.Solver.Path != nil && p.Job.Run.Solver.Path.Dense
 	if !dense && p.Train.Rows < plan.CodedRows {
 		return nil
@@ -144,7 +144,7 @@ func (c *codedRows) withBlock(ctx context.Context, n int, use func(*blockReader)
 // takeReader returns the idle reader that has block n. If there is none, it returns a new reader, or the least recently
 // used one if enough are idle.
 func (c *codedRows) takeReader(n int) *blockReader {
-	// Each of the workers that prepare on a core at a time keeps its block in a reader, and one more is spare.
+	// Two workers prepare their rows on a core at a time. Each keeps its block in a reader, and one more is spare.
 	const readersPerCore = preparersPerCore + 1
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -33,10 +33,12 @@ type columnGroups struct {
 	starts []uint32
 	// groupOfRun has the group of each run.
 	groupOfRun []int
-	// count is the number of groups, at most param.MostGroups.
+	// count is the number of groups, at most param.MostGroups, which is 32.
 	count int
 	// withBias is the group in whose pass the bias is updated too: that of the first large run with at most one nonzero
 	// per row, as a categorical feature has. It is -1 if the bias has a pass of its own.
+	// Sharing saves a pass. It works for categories because their values are 1, like that of the bias, so a column's own
+	// block of the Hessian also tells how a change of the bias shifts its gradient.
 	withBias int
 }
 

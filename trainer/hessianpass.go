@@ -29,6 +29,11 @@ type DampedHessian interface {
 	// first (objective.Barrier) falls only as a power of the row's distance from the corner of the loss. The second
 	// (gram.MeanSquare) is the mean square of its values, since a step moves the margins of rows with large values
 	// most.
+	//
+	// The first factor is 1/(1 + |margin|) for the logistic loss and for custom classifiers. For the smoothed hinge loss
+	// it is 1/((y·margin - 1)² + 0.1²), where the label y is ±1. A loss without a Barrier is not damped. The second is
+	// (1 + Σ value²) / (1 + nonzeros), which counts the bias as a value of 1, and is at most 2²⁰. The increase is also
+	// multiplied by the row's sample weight.
 	DampedHessian(rows *batch.CSR, keep func(i int) bool, point []float32, damping float64, gradient []float64,
 		hessian *gram.Sum) (n int64, loss float64)
 }
@@ -91,6 +96,8 @@ func (p *optimizerWorkers) hessianPass(a Assignment) (*Contribution, error) {
 			mirror(m.hessian, d)
 			// If only the held-out gradient overflows, report a huge validation loss but keep the training sums. The
 			// negated comparison also catches NaN. Both limits leave room for the sum over all workers.
+			// maxGradientNorm is the largest float32 divided by 2²⁰, and here bounds the squared norm. OverflowLoss is
+			// the largest float64 divided by 2²⁰.
 			if !(linalg.Dot(m.heldOut, m.heldOut) < maxGradientNorm) {
 				clear(m.heldOut)
 				m.heldOutLoss = OverflowLoss

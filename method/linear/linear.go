@@ -28,6 +28,9 @@ type AdaptiveStepper interface {
 	// the round's batch.Block. gradient returns the derivative of row i's loss at a margin, and typical is the square
 	// of a typical derivative, or 0. The block is the worker's mini-batch: row i has the elements offsets[i] to
 	// offsets[i+1]-1 of index, its keys, and of values.
+	//
+	// typical is that of an untrained model, and is 0 if it depends on the scale of the labels. AdaGrad starts a key's
+	// sum of squared gradients from it, so that the first rows with a rare feature do not determine its weight alone.
 	LearnRows(state []float32, offsets, index []uint32, values []float32, round int64, typical float64,
 		gradient func(i int, margin float64) float32)
 }

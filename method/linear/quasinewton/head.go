@@ -14,7 +14,8 @@ import (
 // and a weight for each column and output.
 //
 //   - The recursion's vector is what the first loop of L-BFGS has left of the gradient, and P is applied to it. y is
-//     the change of the gradient in the last step. y·P·y gives the length of the next step.
+//     the change of the gradient in the last step. L-BFGS multiplies P by s·y / y·P·y, where s is that step, so that
+//     P has the curvature that the step has met. That factor sets the length of the next step.
 //   - A packedGram is a lower triangle, summed over a sample of the rows with their second derivatives as weights. Its
 //     first n rows have the products of the head columns. Row n has their sums, and then the total weight. Row n+1 has
 //     counts: the nonzeros of each head column, the sampled rows, and the nonzeros outside the head.
@@ -125,6 +126,10 @@ const (
 )
 
 // factorize centers the Gram matrix, scales it to a unit diagonal with damped correlations, and factorizes it.
+// With C the centered Gram matrix, an element off the diagonal is C_ij·scale_i·scale_j. Unless column i is regular,
+// scale_i = √(share_i / (C_ii + damping_i·Σ w·x_i²)), where w is a sampled row's weight and x_i its value. Without
+// damping, the element is thus the correlation of the two columns times √(share_i·share_j). The shares are there
+// because the penalty adds to the Hessian's diagonal, but to no other element.
 func (h *headSolver) factorize() {
 	sums := h.gram.row(h.n)       // the weighted sum of each column, and then the total weight
 	counts := h.gram.row(h.n + 1) // see packedGram

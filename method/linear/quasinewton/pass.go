@@ -14,6 +14,8 @@ import (
 // This file has a worker's pass over its rows, for the L-BFGS of a linear model. The trial point is the weights that
 // the ranges want evaluated. The model has one output, or one for each class, and a row's margin is its raw score for
 // an output. The weight of column c for output k is at c·outputs + k, and the biases come last.
+// A row may have an exposure, such as the time over which its events were counted. WithExposure adds its logarithm to
+// the margin.
 //
 // The task is the ranges' instruction. If task.fold is above 0, the rows of that fold are validation rows: they add
 // only their loss, by which the ranges choose the L2 strength. task.refresh also asks for the statistics of the
@@ -99,7 +101,7 @@ const chunkRows = 1024
 func (p *pass) add(b *coded.Block) {
 	p.block = b
 	p.fieldPass = nil
-	// A fieldPass takes one output at a time. Beyond maxCodedOutputs, a matrix product over all outputs is faster.
+	// A fieldPass takes one output at a time. Beyond maxCodedOutputs (4), a matrix product over all outputs is faster.
 	// addMatrix sets p.matrix, and calls addChunk too.
 	if len(b.Fields) > 0 && p.method.Outputs > maxCodedOutputs {
 		p.addMatrix(b)
@@ -156,7 +158,9 @@ func (p *pass) addWeighted(rows *batch.CSR, trained []int) {
 		p.loss += float64(weight * p.losses[at])
 		p.weight += weight
 		// trainedWeights shows which classes have no training rows, and so must not count in the validation loss.
-		// squaredGradients over the curvature of the bias estimates the noise of the labels (the dispersion).
+		// biasGradient and biasCurvature are the weighted sums of the first and second derivatives, by output.
+		// squaredGradients / biasCurvature[0] estimates the dispersion, which is the factor between the loss and a
+		// negative log-likelihood. For the squared loss that is the variance of the residuals.
 		p.trainedWeights[p.classOf(at)] += weight
 		p.squaredGradients += float64(weight * gradient[0] * gradient[0])
 		hessians := p.hessians[at*outputs:][:outputs]
@@ -208,8 +212,8 @@ func (p *pass) classOf(at int) (k int) {
 // penalty.
 func (p *pass) validate(rows *batch.CSR, from int) {
 	p.nullLosses = buffer.Resize(p.nullLosses, len(p.validating))
-	// MaxExcess is 0 if losses are not capped. p.clipped sums what the cap removes, so that the ranges know the full
-	// loss too.
+	// MaxExcess is 50 times the typical loss of a row, or 0 if losses are not capped. p.clipped sums what the cap
+	// removes, so that the ranges know the full loss too.
 	limit := p.method.MaxExcess
 	null := p.nullLosses
 	if limit > 0 {

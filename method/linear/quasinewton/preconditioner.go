@@ -103,6 +103,7 @@ func (s *solver) addProducts(dst, x, slot []float32, outputs []float64, scale fl
 // setInverse sets dst to the diagonal part of the preconditioner: the reciprocals of the Hessian's diagonal.
 func (s *solver) setInverse(dst []float32, b block) {
 	// dst gets the L2 strength first, of which unpenalized keys have only the damping, and then variance·curvature.
+	// A key's factor f makes the job's penalty apply to f times its weight, so s.l2 is multiplied by f².
 	strength := max(s.path.strength(), s.Damping)
 	repeat(dst, []float32{float32(strength + s.l2)})
 	for i := 0; i < len(dst) && len(b.Factors) > 0; i++ {
@@ -133,6 +134,8 @@ func (s *solver) setInverse(dst []float32, b block) {
 
 // center converts a gradient x to centered coordinates: it subtracts each column's mean times the gradient of the bias,
 // which biases has for each output.
+// That is because a weight's gradient is Σ d·v, over rows with the loss derivative d and the value v. For the centered
+// column it is Σ d·(v - mean), and Σ d is the gradient of the bias.
 func (s *solver) center(dst, x []float32, b block, biases []float64) {
 	s.addProducts(dst, x, b.Slot(slotMean), biases, -1)
 }
@@ -225,6 +228,7 @@ func (s *solver) applyHead(solution []float64) {
 			b.Slot(slotWork)[k] = float32(solution[1+k*len(s.Head)+i] * math.Sqrt(float64(x)))
 		}
 	})
-	// Scale multiplies P, so that it has the curvature that the last step has met. It is 1 without a usable last step.
+	// Scale is s·y / y·P·y, for the last step s and its change y of the gradient. It multiplies P, so that P has the
+	// curvature that this step has met (Nocedal and Wright, equation 7.20). It is 1 without a usable last step.
 	s.recursion.SetScale(solution[0], 1)
 }

@@ -14,6 +14,10 @@ import (
 // when a range moves to another server with its previous version. The large matrices go into the State of a snapshot,
 // which has Lanczos.Slots floats for each parameter, and all else into its Memory.
 //
+// The method finds the leading singular vectors of the data matrix A, which are called topics, as eigenvectors of AᵀA.
+// Each pass multiplies the newest block of an orthonormal basis by AᵀA, and orthonormalizes the product to give the
+// next block. The large matrices have a row for each column of A.
+//
 // A range has t.rows rows of each large matrix, with stride() parameters for each row. Which matrices exist depends on
 // the stage of the method:
 //
@@ -37,8 +41,9 @@ func (t *rangeState) memory() record.Fields {
 		extraBasis = t.basis[t.rows*t.method.Basis:]
 	}
 	// precise says that workers push float64, and illConditioned that the next orthogonalization must compute in it.
-	// empty marks the columns of the current block of V that hold no vector. smallness is large if the data has tiny
-	// entries, and helps to tell singular values of 0 from small ones.
+	// empty marks the columns of the current block of V that hold no vector. smallness is at least 1/x² for the typical
+	// entry x of any row or column of A. A singular value counts as 0 only if its square is far below 1/smallness.
+	// s.fields lists what worker 0 remembers of its decisions, such as how many checks have found no progress.
 	return record.Fields{t.shortMemory(), &t.locked, &t.precise, &t.illConditioned, s.empty, &s.smallness, s.fields(),
 		t.mean, extraBasis, &t.extra}
 }
@@ -50,8 +55,10 @@ func (t *rangeState) shortMemory() record.Fields {
 	for i := range t.measured {
 		fields = append(fields, &t.measured[i].Value, &t.measured[i].Residual)
 	}
-	// h, r and t are worker 0's small matrices. Of these, t is the data's AᵀA projected on V, whose eigenvectors give
-	// X.
+	// h, r and t are worker 0's small matrices. t is VᵀAᵀAV, whose eigenvectors give X. h has the coefficients with
+	// which columns of V were first subtracted from W, and r is the Cholesky factor with which the rest was normalized.
+	// Worker 0 needs both a round later, to compute the new columns of t. progress is the result of the last
+	// convergence check, and schedules the next.
 	if s := &t.solverState; t.isFirst {
 		fields = append(fields, s.h, s.r, s.t, s.progress.fields())
 	}
