@@ -35,7 +35,8 @@ type streamRun struct {
 	until param.Round
 	// failure ends the job once what was learned is saved. It is nil while the job goes on.
 	failure error
-	// history says how the lineage began.
+	// history says how the lineage, the model's unbroken line of checkpoints, began. Its Init is set if a user's
+	// rollback has started it from a published model of which only the weights were left.
 	history streamHistory
 	// drift compares windows of rows with the head of the stream.
 	drift driftCounter
@@ -147,7 +148,7 @@ func (q streamRequest) answeredBy(from *member, r StreamResponse) bool {
 }
 
 // ticket returns a number that no other order of the job has had, under any coordinator. Its upper bits are the
-// incarnation, the number of earlier coordinators.
+// incarnation, the number of earlier coordinators, and its lower termBits (32) bits count this coordinator's tickets.
 func (s *streamRun) ticket() uint64 {
 	s.tickets++
 	return uint64(s.incarnation)<<termBits | s.tickets

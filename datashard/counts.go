@@ -24,8 +24,9 @@ import (
 const (
 	// countsSampleRows is the size of the sample in which rows are compared. It bounds the time and the memory of that.
 	countsSampleRows = 1 << 18
-	// maxDetectedRows is the most rows of data whose weights are taken for counts unless the job says so. In larger
-	// data, the repeated rows would be shuffled only within each shard.
+	// maxDetectedRows is the most rows of data whose weights are taken for counts unless the job says so. It is 2²⁰,
+	// the most rows that package expansion shuffles together in memory. In larger data, the repeated rows would be
+	// shuffled only within each shard.
 	maxDetectedRows = expansion.GroupRows
 )
 

@@ -231,7 +231,9 @@ func (sc *Scanner) readSchema(ctx context.Context, headers []*fileheader.Header,
 // decompressed.
 func OpenExcerpt(ctx context.Context, source Source, options Options, limit excerpt.Limit,
 	progress func(share float64)) (*Scanner, error) {
-	options.Blocks = nil // the cache would take the runs for their files
+	// Blocks is the disk cache of parsed rows, which would mistake the runs for their whole files.
+	options.Blocks = nil
+	// LocalHash allows a faster hash of the data, since it is neither reported nor compared with another node's.
 	source.LocalHash = true
 	sc, err := Start(ctx, source, options)
 	if err != nil {

@@ -46,6 +46,7 @@ func (s *ScanResult) addColumns(ctx context.Context) error {
 	m.Sparse = s.schema.format.Sparse
 	m.Hashed = s.schema.hashedColumns() > 0
 	m.Columns = max(s.schema.hashedColumns(), s.schema.unpacked.Columns)
+	// Pixels is the size of each image, or 0 if the rows are not images.
 	m.Pixels = s.schema.unpacked.Pixels
 	// The fit needs these to infer the types of the columns, unless the job's rules are older than type inference.
 	// Commas says that commas separate the cells, and Kinds has the types that the files declare. Label is the column
@@ -186,6 +187,8 @@ func (s *ScanResult) ReadLike(like *plan.Manifest) error {
 	m := s.Manifest
 	m.ZeroBased = like.ZeroBased
 	m.Label = like.Label
+	// Read says, by name, how each column is read once that is settled, such as a number or a time. Marked lists the
+	// columns that have markers, texts that stand in for a value, among their numbers or times.
 	m.Read = like.Read
 	m.LikelyTimes = like.LikelyTimes
 	m.Marked = like.Marked

@@ -69,9 +69,9 @@ type benchClient struct {
 	transport rpc.TCP         // with or without TLS
 	group     sync.WaitGroup  // the goroutines that run the workloads' clients
 
-	dense  *workload // requests for all of denseKeys
-	small  *workload // requests for all of smallKeys
-	sparse *workload // requests for random keys
+	dense  *workload // requests for all denseKeys of a range: 1 MiB, so that copying values dominates
+	small  *workload // requests for all smallKeys of a range: 1 KiB, so that the fixed cost dominates
+	sparse *workload // requests for random keys, which stand for the features of a large mini-batch
 
 	mu    sync.Mutex          // guards conns
 	conns map[string]rpc.Conn // by address; the workloads share them
@@ -154,6 +154,7 @@ func (d *benchClient) measure(name string) (measurement, error) {
 	}
 	before := l.client.Stats()
 	x, err := l.run(duration, phase.inFlight, phase.next)
+	// Wire is the bytes of the frames that were sent to the servers, whereas Bytes counts only the values.
 	x.Wire = float64(l.client.Stats().Pushed - before.Pushed)
 	return x, err
 }

@@ -20,7 +20,10 @@ import (
 // A GLM is Newton's method for a linear model, on one range. The training rows form five folds, of which the first
 // g.folds are held out in turn. On large data that is only one. Package choice derives these settings from the data:
 //
-//   - Levels is the most levels to try, and MinLevels how many are tried unless the loss clearly rises.
+//   - Levels is the most levels to try, up to param.MaxLevels (16). MinLevels is how many are tried unless the loss
+//     clearly rises.
+//   - Dispersion is the factor between a row's loss and its negative log-likelihood. It is 0 for the squared loss,
+//     where that factor is the variance of the residuals, and is estimated as twice the mean loss.
 //   - NullLoss is the mean loss of the null model, which has only a bias, above that of a perfect model.
 //   - Thorough says that the model is small enough to afford the passes that resolve nearly collinear features.
 //

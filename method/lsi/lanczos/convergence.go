@@ -19,7 +19,12 @@ import (
 //
 // A is the data matrix. X has a column for each of the k topics, which approximates an eigenvector of AᵀA. Its
 // eigenvalue is θ = σ², and σ₁ is the largest singular value. The ranges sum products of X and W over their rows, and
-// worker 0 gets the totals in the two rounds (phases 1 and 2) after the pass that completes W. An epoch is one pass.
+// worker 0 gets the totals in the two rounds (phases 1 and 2) after the pass that completes W. An epoch is one pass,
+// and has PhaseRounds (3) rounds.
+//
+// A singular triplet is σ with its right vector v, which is a column of X at unit length, and its left vector
+// u = A·v/σ. It is exact if Aᵀu = σv. The setting Tolerance is the largest accepted ‖Aᵀu - σv‖/σ₁, and Passes is the
+// most passes that the job may take, including those that measure.
 //
 // A cycle is a Lanczos iteration from random directions, followed by this measurement. The action examine asks for the
 // sums of checkSubspace. refine improves X within the span of X and W, and measures it again. relock also improves X,

@@ -23,7 +23,8 @@ import (
 // The basis is orthonormal only to float32, so that difference cannot tell a small remainder from none. Therefore no
 // column is dropped here. The diagonal is raised instead, which leaves such columns short, for secondFactor to judge
 // (Fukaya et al., "Shifted Cholesky QR for computing the QR factorization of ill-conditioned matrices", 2020).
-// illConditioned reports whether there are any.
+// illConditioned reports whether there are any. W is then left far from orthonormal, so the ranges compute the second
+// projection in float64.
 func firstFactor(h, g []float64, b int) (r, s []float64, illConditioned bool) {
 	rest := slices.Clone(g)
 	linalg.AddMulTransposed(rest, negated(h), b, b, h, b) // rest = g - hᵀh
@@ -38,6 +39,9 @@ func firstFactor(h, g []float64, b int) (r, s []float64, illConditioned bool) {
 		// rank is below b if a pivot is not clearly positive, and the shift must then grow.
 		r, s, rank = linalg.Cholesky(rest, b, 0)
 	}
+	// If the diagonal matrix D was added, the columns of (W - V·h)·S have the Gram matrix I - SᵀDS. missing is the trace
+	// of SᵀDS, with the last shift standing for all. A column whose remainder is far below its shift adds nearly 1 to
+	// it, and one far above nearly 0, so the threshold lies halfway.
 	missing := 0.0 // by how much the squared lengths of the scaled columns fall short of 1, in total
 	for i := range b {
 		missing += float64(float64(shift*g[i*b+i]) * linalg.Dot(s[i*b:][:b], s[i*b:][:b]))

@@ -23,6 +23,7 @@ import (
 //     counts those that are done. If some have not converged, a later cycle repeats both stages with precise set.
 //   - A word is a float32. An element of a product takes productWords of them: one, or with precise the preciseWords of
 //     a float64. Contribution.Scalars counts the float64s at the end of each range's part.
+//   - With Center, the means of the data's columns are subtracted from its rows, as in principal component analysis.
 //   - With Update, the job continues an earlier model. The ranges then attach partial sums in phase 0 too.
 
 // hostWorkers is the trainer's half of the method, shared by all workers on one trainer. It implements
@@ -99,9 +100,10 @@ func (p *hostWorkers) Prepare(a trainer.Assignment) error {
 	return err
 }
 
-// cacheLimit returns how many bytes of its rows a worker may cache. A trainer spends cachedRowBytes for each core, or
-// on a cluster a sixteenth of its memory, if all its rows then fit. Caching only some of them is not worth that much
-// memory.
+// cacheLimit returns how many bytes of its rows a worker may cache. Cached rows are kept with their transpose, which
+// takes as much memory again and speeds up the passes. A trainer spends cachedRowBytes (32 MiB) for each core, or on a
+// cluster a sixteenth of its memory, if all its rows then fit. Caching only some of them is not worth that much
+// memory, so all workers of the job then share a single cachedRowBytes.
 func (p *hostWorkers) cacheLimit(a trainer.Assignment) (int64, error) {
 	shards := p.Plan.Pass(a.Worker())
 	if len(shards) == 0 {
@@ -123,7 +125,7 @@ func (p *hostWorkers) cacheLimit(a trainer.Assignment) (int64, error) {
 	switch share := room / int64(max(1, len(p.host.Status()))); {
 	case first.Bytes()*int64(len(shards)) <= share:
 		return share, nil
-	// With so many columns, a few cached rows would not repay the sweep over their transpose.
+	// With more than 65,536 columns, a few cached rows would not repay the sweep over their transpose.
 	case p.rows() > maxCachedColumns:
 		return 0, nil
 	}
@@ -145,6 +147,9 @@ func (p *hostWorkers) WorkerBytes() int64 {
 // and in each contribution.
 func (p *hostWorkers) RoundBytes(workers, concurrent int) int64 {
 	panel := 4 * int64(p.rows()*p.solver.widestPanel())
+	// PartialSums is the most contributions that a trainer holds at a time: one for each of the concurrent workers that
+	// compute, and one that waits on each level of the binary tree along which they are added. Each is as large as the
+	// panel, but in float64. The last term of the result is the float64 sums of those workers, for Block columns.
 	sums := trainer.PartialSums(workers, concurrent) * preciseWords
 	return panel*(3+sums) + 8*int64(concurrent*p.rows()*p.solver.Block)
 }
