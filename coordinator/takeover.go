@@ -74,11 +74,14 @@ type PersistentState struct {
 	Repeated param.Version `json:",omitempty"`
 	// Incarnation is the number of coordinators that the job has had before.
 	Incarnation int
-	// Outlived is the version of the newest checkpoint at the last restart of the whole cluster.
+	// Outlived is the version of the newest checkpoint at the last restart of the whole cluster. A newer checkpoint
+	// shows that the job has made progress since.
 	Outlived param.Version `json:",omitempty"`
-	// Again counts such restarts since that checkpoint.
+	// Again counts such restarts since that checkpoint. The job may be their cause, so it fails after more than
+	// maxClusterRestarts (3).
 	Again int `json:",omitempty"`
-	// Rewinds counts the rollbacks to the same checkpoint.
+	// Rewinds counts the rollbacks to the same checkpoint. A RetryCounter has a point of the job and the number of
+	// interruptions there. It starts again at any other point, and the job fails when it reaches maxRetries (10).
 	Rewinds RetryCounter `json:",omitzero"`
 	// Takeovers counts the takeovers at the same version.
 	Takeovers RetryCounter `json:",omitzero"`
@@ -195,8 +198,8 @@ const termBits = 32
 // Recover returns the machine of a job whose coordinator was restarted. The machine waits for the nodes to tell what
 // they have of the job, and continues with that. If training had not begun, or was that of a trial, the job starts
 // over. If no node has anything of it, the whole cluster was restarted, and the job goes back to its last checkpoint. A
-// job in the queue stays there. It waits for limits.Takeover at most, or for limits.Return if replicas can stand in for
-// all absent nodes.
+// job in the queue stays there. It waits for limits.Takeover (by default 6 s) at most, or for limits.Return (1 s) if
+// replicas can stand in for all absent nodes.
 func Recover(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now time.Time, s PersistentState,
 	train, test *plan.Manifest) *Machine {
 	return recoverWith(id, j, hooks, limits, now, s, jobData{train: train, test: test})

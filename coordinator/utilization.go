@@ -31,7 +31,7 @@ type usageMeter struct {
 }
 
 // isBusySince reports whether the process of any member has used its processors in a reading from then on. Heartbeats
-// alone take less than busyCores.
+// alone take less than busyCores, which is 0.05 cores.
 func (m *usageMeter) isBusySince(then time.Time) bool {
 	return m.members.any(func(x *member) bool {
 		p := m.processes[x.Counters.Process]

@@ -29,6 +29,7 @@ func (l *Loader) BlockRows() int64 {
 	if l.transform == nil || !l.transform.HasFields() || l.source.Spec.Group != "" {
 		return 0
 	}
+	// A shard has 16 to 1,024 rows, more in a larger dataset. coded.MaxRows is 2¹⁶, so that a code fits into two bytes.
 	return max(plan.ShardRows(l.manifest.Rows), int64(min(coded.MaxRows, maxCodedCells/l.transform.Features())))
 }
 
@@ -45,9 +46,9 @@ func (l *Loader) featureCells() int64 { return l.manifest.Rows * int64(l.transfo
 // ExpectsBlocks reports whether training will probably use LoadBlock, so that there is no point in caching shards for
 // it.
 func (l *Loader) ExpectsBlocks() bool {
-	// Trainers use coded blocks from plan.CodedRows rows on, and may do so for a smaller dense table. The sample from
-	// which features are scaled has up to sampleNonzeros values. If that is at least half of a dense table, caching the
-	// sample's shards is still taken to be worthwhile.
+	// Trainers use coded blocks from plan.CodedRows (2¹⁸) rows on, and may do so for a smaller dense table. The sample
+	// from which features are scaled has up to sampleNonzeros (2²³) values. If that is at least half of a dense table,
+	// caching the sample's shards is still taken to be worthwhile.
 	large := l.manifest.Rows >= plan.CodedRows || l.isDense() && l.featureCells() > 2*sampleNonzeros
 	// InOrder says that training will read long stretches of rows, as full-batch methods do.
 	return l.source.InOrder && large && l.BlockRows() > 0

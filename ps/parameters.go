@@ -69,7 +69,8 @@ func newRoundParameters(spec Spec) roundParameters {
 	}
 	t := newSparseParameters(spec.layout(), newRowStore(spec, rule.Slots()), rule)
 	// The store keeps contributions as they came, and adds them up early only if they have more than pendingLimit keys.
-	// With few workers it never does, since a partial sum would take more memory than they do.
+	// That limit is normally 2²⁰. With up to FewWorkers (8) workers it never does, since a partial sum would take more
+	// memory than they do.
 	if spec.Workers <= FewWorkers {
 		t.pendingLimit = math.MaxInt
 	}
@@ -122,6 +123,7 @@ func (l columnLayout) gather(dst, state []float32, offsets []uint32) {
 }
 
 // fetchColumns is the least number of columns that are worth fetching at once, so that their cache misses overlap.
+// sparseParameters works through long lists of columns in pieces of at least this many.
 const fetchColumns = 64
 
 // scatter sets the leading slots of the given columns of a span's state.

@@ -13,16 +13,22 @@ import (
 // trial point costs a single pass.
 //
 // A GLM is Newton's method for a linear model. Its objective is the mean loss plus an L2 penalty on the first
-// g.Penalized keys, which g.Factors may scale for each key. The prior (slotStart) is the weights that the penalty pulls
-// towards: 0, or those of a warm start. A slot is a vector with a float for each key, and the Hessian's rows are the
-// slots from slotExact on. The trial point is the weights that a pass evaluates, and a line search accepts or rejects
-// it.
+// g.Penalized keys. Key i has the strength g.Factors.SquareTimes(i, l2), which is l2 times the square of its factor, if
+// there are factors. The prior (slotStart) is the weights that the penalty pulls towards: 0, or those of a warm start.
+// A slot is a vector with a float for each key, and the Hessian's rows are the slots from slotExact on. The trial point
+// is the weights that a pass evaluates, and a line search accepts or rejects it.
 //
 //   - g.predicted is the change of the objective that the Newton step predicts, and so is negative. g.threshold() is
-//     the largest decrease that the stopping rule finds negligible.
-//   - g.damping, in units of the mean loss, tells workers how much curvature to add to each row. It stays 0 unless
-//     Barrier is above 0, as for losses that are nearly linear far from the decision boundary. NullLoss, the mean loss
-//     of a model with only a bias, bounds it. Rows is the effective number of training rows.
+//     the largest decrease that the stopping rule finds negligible. It is usually the squared tolerance times what the
+//     objective has fallen so far.
+//   - g.damping, in units of the mean loss, is for classifiers. Their losses are nearly linear far from the decision
+//     boundary, so a row there has no curvature, and a plain Newton step could throw it far across. Workers therefore
+//     add damping·c to each row's second derivative. c is the mean square of the row's values, times a function that
+//     falls with its distance from the boundary: 1/(1 + |margin|) for the logistic loss, where the margin is the row's
+//     linear prediction. That changes the steps, but neither the gradient nor the optimum.
+//   - g.Barrier is the damping of the first pass. If it is 0, the job is never damped.
+//   - g.NullLoss is the mean loss of a model with only a bias, above that of a perfect model. It bounds the damping.
+//   - g.Rows is the effective number of training rows, which turns a mean over the rows into their sum.
 
 // hessianJitter is the relative increase of the exact Hessian's diagonal. At four times the relative rounding error of
 // a float32, it covers the errors of the workers' sums, which could otherwise make the matrix indefinite.
@@ -74,7 +80,8 @@ func (g *GLM) hessian(margin float64) []float64 {
 func (g *GLM) stepExactly(totals []float64) {
 	decrease := g.solve(g.Penalty())
 	// Damping shortens the step, so decrease may underestimate what is left to gain. If the damping dominates the
-	// Hessian, that can be as much as the geometric mean of the two.
+	// Hessian, that can be as much as the geometric mean of the two. With a slope s and c near 1, decrease is then
+	// about s²/damping. So the geometric mean is about |s|, which a linear loss gains when the margins move by 1.
 	left := max(decrease, math.Sqrt(decrease*g.damping))
 	// converged requires that left is negligible, and in the final fit also that the gradient of the biases is, so that
 	// the mean prediction matches the mean label.
@@ -123,7 +130,8 @@ func (g *GLM) raiseDamping() {
 // lowerDamping follows an accepted step.
 func (g *GLM) lowerDamping() {
 	if g.Barrier > 0 {
-		// The floor is too small to matter: summed over all rows, it is a fraction of one row's curvature.
+		// The floor is too small to matter. It is below the negligible decrease, and all rows together get a curvature
+		// of at most Rows·(0.01/Rows)·c = 0.01·c from it. One row on the boundary has 0.25 under the logistic loss.
 		harmless := min(dampingFall*g.threshold(), 0.01/g.Rows)
 		g.damping = max(min(dampingFall*g.damping, dampingRise*-g.predicted), g.targetDamping(), harmless)
 	}

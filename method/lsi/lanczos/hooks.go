@@ -38,8 +38,9 @@ func (Hooks) Check(p *plan.Plan) error {
 }
 
 // Report lists the topics in the report of a job. Where other topic models give each topic's share, it gives the
-// singular value and the residual, which tells how well the topic has converged. measured has the singular values of
-// all topics, followed by their residuals. terms has the encoded top terms of the topics.
+// singular value σ and the residual ‖Aᵀu - σv‖/σ₁, which is 0 for a topic that has converged exactly. Here A is the
+// data, v the topic's vector, u = A·v/σ, and σ₁ the largest singular value. measured has the singular values of all
+// topics, followed by their residuals. terms has the encoded top terms of the topics.
 func (h Hooks) Report(r *artifact.Report, measured []float64, terms []byte) {
 	values, residuals := measured[:len(measured)/2], measured[len(measured)/2:]
 	h.Hooks.Report(r, values, terms)
@@ -69,6 +70,8 @@ func (Hooks) EpochCost(p *plan.Plan, _ int64) choice.EpochCost {
 	)
 	m := &p.Job.Model
 	terms := float64(p.Train.Columns)
+	// Panel is model.block, rounded up to a multiple of 16. A full basis has two vectors for each topic and three to
+	// four panels more, and each vector has an element for every term.
 	panel := float64(m.Panel())
 	basis := terms * float64(2*m.Topics+3*m.Panel())
 	return choice.EpochCost{

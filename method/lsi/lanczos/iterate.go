@@ -24,8 +24,9 @@ import (
 //   - A column of V is empty if its product depended on the others. state.vectors counts the columns that are not, and
 //     state.largest is the largest diagonal element of T outside the locked columns.
 //   - A cycle is an iteration from random directions, followed by passes that measure its result. One cycle resolves
-//     singular values up to a ratio of maxCycleRatio. In later cycles p.precise is set, and the first p.locked columns
-//     of V are vectors that have converged. The other columns that are not empty are active.
+//     singular values up to a ratio of maxCycleRatio (500), since the rounding errors of a float32 basis are relative
+//     to its largest eigenvalue. In later cycles p.precise is set, and the first p.locked columns of V are vectors that
+//     have converged. The other columns that are not empty are active.
 //   - The leading topics are complete as far as no larger eigenvalue can be missing among them. control.best is the
 //     most that earlier cycles have left complete and converged.
 //   - control.cut is above 0 once the method has been asked to finish early, as by a time limit.
@@ -73,8 +74,9 @@ func (l *Lanczos) decideIteration(p position, epoch int, h, g []float64, state *
 		next, ritz, err = l.check(p, epoch, r, state)
 	}
 	// The first check usually waits until the basis is full. It comes sooner if the spectrum is far too wide for one
-	// cycle, that is four times maxCycleRatio in singular values, or if few topics are left to find. And there is
-	// always one when the Krylov space is exhausted.
+	// cycle, that is four times maxCycleRatio in singular values, or if few topics are left to find. T has squared
+	// singular values, hence the 16. Few are left if the active columns are twice those topics plus two blocks. And
+	// there is always a check when the Krylov space is exhausted.
 	tooWide := newest > 0 && state.largest > 16*maxCycleRatio*maxCycleRatio*newest
 	fewLeft := p.locked > 0 && state.vectors-p.locked >= 2*(l.Topics-p.locked+b)
 	if state.vectors+rank >= l.Topics && (rank == 0 || state.progress.next == 0 && (tooWide || fewLeft)) {
@@ -129,7 +131,9 @@ func (l *Lanczos) estimate(p position, epoch int, s *ritzPairs, c *control) (end
 	if p.precise {
 		tolerance /= 4 // a margin, so that the measurement does not miss again
 	}
-	// Only the first needed active pairs have to converge in this cycle. complete assumes that they do.
+	// Only the first needed active pairs have to converge in this cycle. complete assumes that they do. Usually these
+	// are all active pairs among the topics. goal leaves some to a later cycle if their values span too wide a range,
+	// if a restart cannot keep them all, or if they follow a value that has about as many copies as a block can find.
 	needed, complete := l.goal(p, s, last)
 	worst := 0.0
 	onlyRounding := true
@@ -137,14 +141,16 @@ func (l *Lanczos) estimate(p position, epoch int, s *ritzPairs, c *control) (end
 	for i, residual := range s.residuals[:needed] {
 		value := max(s.values[i], last)
 		top := max(s.values[0], last)
-		// residualUnit is the residual that a tolerance of 1 would allow. It is relative to the largest singular value,
-		// but at most to ownScale times the pair's own, so that small values are accurate too.
+		// With σ = √value, a Ritz residual is σ times the residual ‖Aᵀu - σv‖ of the singular triplet, to which the
+		// tolerance applies. That is relative to the largest singular value, but at most to ownScale (32) times the
+		// pair's own, so that small values are accurate too. So residualUnit, the Ritz residual that a tolerance of 1
+		// would allow, is σ·min(√top, 32·σ).
 		relative := residual / residualUnit(value, top, ownScale)
 		worst = max(worst, relative)
 		c.reported = max(c.reported, min(1, residual/math.Sqrt(value*first)))
 		// A pair has not converged if its residual exceeds both the tolerance and what rounding explains. unitRoundoff
-		// is the relative rounding error of float32. A locked vector is off by such an error, which leaves its square
-		// times the vector's eigenvalue in the products.
+		// is the relative rounding error of float32, 2⁻²⁴. A locked vector is off by such an error, which leaves its
+		// square times the vector's eigenvalue in the products.
 		if relative > tolerance && residual > unitRoundoff*(top+float64(16*unitRoundoff*first)) {
 			onlyRounding = false
 			// This value may still rise by its residual. So only the active pairs before it, and the locked values of

@@ -49,8 +49,9 @@ type Lanczos struct {
 	Block int
 	// Basis is the most columns that V may have, unless convergence is slow. New sets it, to a multiple of Block.
 	Basis int
-	// Tolerance is the largest accepted residual ‖Aᵀu - σv‖/σ₁ of a singular triplet. Small singular values get a
-	// tighter bound (ownScale).
+	// Tolerance is the largest accepted residual ‖Aᵀu - σv‖/σ₁ of a singular triplet: a singular value σ with its right
+	// vector v and its left vector u = A·v/σ. σ₁ is the largest value. So that small values are accurate too, the
+	// iteration divides by ownScale·σ = 32·σ instead if that is less, and the final measurement by 128·σ.
 	Tolerance float64
 	// Passes is the most passes over the rows, including those that measure the result.
 	Passes int
@@ -257,7 +258,8 @@ func (l *Lanczos) sumCount(p position, phase int) int {
 	case p.stage == stageIterate:
 		return []int{0, (p.near + b) * b, (p.m + b) * b}[phase] // H and G, or H' and G'
 	// Once all of X is multiplied, W is AᵀA·X. Phase 1 then sums x², x·w, w² and x³ over each topic's columns x and w.
-	// Phase 2 sums XᵀX, XᵀW and WᵀW, if X is to be examined.
+	// The first three give the singular value and its residual, and the cubes choose the vector's sign. Phase 2 sums
+	// XᵀX, XᵀW and WᵀW if X is to be examined, that is, tested for combinations of its columns that are better.
 	case p.stage == stageMeasure && p.near >= l.Topics:
 		return []int{0, 4 * l.Topics, 3 * p.m * p.m}[phase] // see rangeState.addMeasured
 	}
@@ -284,7 +286,8 @@ func (l *Lanczos) decideRound(p position, round param.Round, attachments [][]flo
 		return nil, 0, err
 	}
 	// The first range stores worker 0's memory of earlier rounds, and sends it after its sums. T follows only if
-	// convergence is to be checked.
+	// convergence is to be checked. Besides the control, the state has H and the Cholesky factor R of phase 1 in h and
+	// r, and marks the panel's empty columns. sent lists those of its fields that this phase needs, and Cut fills them.
 	state := &workerState{r: make([]float64, b*b), h: make([]float64, p.m*b), empty: make([]bool, b)}
 	rest, err = state.sent(p, phase).Cut(rest)
 	if err != nil {
