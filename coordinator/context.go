@@ -32,8 +32,10 @@ type jobContext struct {
 	submitted *job.Job
 	// firstFit has the results of the first fit of data.refit. It is nil except in the second fit.
 	firstFit *FirstFit
-	// restartJob is the job from before those settings were chosen that must be derived again after a takeover.
-	// Machine.Restart, which makes the successor of this machine, begins with it. If it is nil, that begins with job.
+	// restartJob is an earlier form of job, or nil. It is kept when job gets settings that a new coordinator must
+	// derive again, as those of a search, whose decisions it repeats from the stored scores. Machine.Restart, which
+	// makes the successor of this machine, begins with it, or with job if it is nil. With data.refit it begins with
+	// submitted instead.
 	restartJob *job.Job
 	// hooks are those of the model kind.
 	hooks kind.Hooks
@@ -43,7 +45,7 @@ type jobContext struct {
 	limits Limits
 	// otherLoad returns the load of other jobs on a node. It is never nil.
 	otherLoad func(param.NodeID) NodeLoad
-	// checkSaver is the function of SetSaverCheck, or nil.
+	// checkSaver returns an error for a plan whose model the coordinator's node could never save. It may be nil.
 	checkSaver func(*plan.Plan) error
 	// incarnation is the number of coordinators that the job has had before this one.
 	incarnation int

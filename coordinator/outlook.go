@@ -188,6 +188,9 @@ func (t *trainingWorkflow) describe(o *Status, now time.Time) {
 	case whole > 0 && !limit:
 		o.Progress = new(min(1, done/whole))
 	case whole > 0:
+		// share is log(peak/least) / log(peak), at most 1. peak is the highest ratio so far of the method's convergence
+		// measure to its tolerance, and least the lowest since then. The ratio falls by about a constant factor in each
+		// epoch, so share is about linear in time.
 		if share, ok := t.ranges.convergence(); ok {
 			o.Progress = new(min(1, max(share, done/whole)))
 		}

@@ -13,6 +13,8 @@ package coordinator
 //   - Training, which ends early at a round called the cut, stopping.timeCut. stopping.boundary(r) is the first round
 //     from r on that can be one: the job must have done leastEpochs, after which it first has a model, and a full-batch
 //     method must be at the end of an epoch. stopping.lastRound is where training would end at the latest.
+//     leastEpochs is 2 for a full-batch optimizer, which keeps a step only once the next pass has confirmed it. For lsi
+//     it is the passes that find a vector for each topic, and otherwise 1.
 //   - With data.refit, a second fit. A fit is here a whole run from scanning to evaluating. The first holds rows out to
 //     measure the model, and the second, in which firstFit is not nil, trains on all rows.
 //
@@ -170,7 +172,9 @@ func (b *timeBudget) askToFinish() {
 	if b.phase != Training || b.secondsLeft() > b.submitted.Run.Limit().Seconds()/2 {
 		return
 	}
-	// FinishingWork is the time that finishing takes, in ordinary passes. PerEpoch is the number of rounds in a pass.
+	// FinishingWork is the time that finishing takes, in ordinary passes: 1 to complete the current one, and 1.5 times
+	// the topics divided by the vectors of a pass, to multiply and evaluate the vectors of all topics. PerEpoch is the
+	// number of rounds in a pass.
 	rounds := b.job.Model.FinishingWork() * float64(b.data.plan.PerEpoch)
 	if float64(rounds*b.rounds.secondsEach())+b.secondsToFinish() >= b.secondsLeft() {
 		b.workers.releaseAt(b.reachableRound())

@@ -65,10 +65,11 @@ func (a *asyncClocks) tick(w param.Worker, least param.Round) bool {
 // applyAsync applies a contribution by itself, and reports whether the range's version has advanced.
 //
 // Without staleness, W contributions should move the weights as one bsp round does. There a weight gets the mean change
-// of the m workers that touched it, so here it gets 1/m of each change, with m estimated by asyncParameters. A gradient
-// rule is given W times the rows, so that its mean gradient is the worker's share of the round's. Scale-invariant rules
-// such as adam still take W full steps a round. The penalty is applied once per window of W contributions, for all
-// their rows.
+// of the m workers that touched it, so here it gets 1/m of each change, under a local rule. m is not known yet when the
+// first change arrives, so asyncParameters estimates it: it counts the contributions that touched the weight in the
+// previous window and so far in this one, and takes the larger count. A gradient rule is given W times the rows, so
+// that its mean gradient is the worker's share of the round's. Scale-invariant rules such as adam still take W full
+// steps a round. The penalty is applied once per window of W contributions, for all their rows.
 func (r *Range) applyAsync(p *Push) (advanced bool) {
 	a := r.async
 	workers := int64(r.spec.Workers)

@@ -52,7 +52,9 @@ type optimizerWorkers struct {
 	task param.FullBatchTask
 	// fold is the fold that the task holds out or validates on, counted from 1, or 0 for none.
 	fold int
-	// damping is how much curvature a damped Newton's method adds to the rows (see DampedHessian).
+	// damping is the factor of the curvature that a damped Newton's method adds to each row, or 0 for none. Without it,
+	// rows far from the decision boundary have almost none, and a step could throw them far across. It changes the
+	// steps, but not the optimum.
 	damping float64
 	// loss is the loss of all rows at the last trial point, as the ranges report it.
 	loss float64
@@ -102,7 +104,8 @@ func (p *optimizerWorkers) Read(front *Worker) (over bool, err error) {
 }
 
 // smooth sets the width over which the corner of a loss such as the pinball loss is rounded. Scaling.Smoothing is the
-// initial width, or 0 for a loss that needs none, and the optimizer narrows it from stage to stage.
+// initial width, or 0 for a loss that needs none, and the width at a stage is that divided by 4^stage. The optimizer
+// chooses the stage.
 func (p *optimizerWorkers) smooth(stage int) {
 	plan := p.Plan
 	if model, ok := p.Model.(Smoother); ok && plan.Scaling != nil && plan.Scaling.Smoothing > 0 {
@@ -193,8 +196,8 @@ func (p *optimizerWorkers) taskPass(a Assignment) (*Contribution, error) {
 }
 
 // finish rounds the sums of a pass into a contribution, and appends the loss and the total weight of the rows as
-// float64s. more has further pairs of a loss and a weight. If the sums overflow, it reports the huge OverflowLoss, on
-// which the optimizer backtracks.
+// float64s. more has further pairs of a loss and a weight. If the sums overflow, it reports OverflowLoss, on which the
+// optimizer backtracks. That is the largest float64 divided by 2²⁰, so its sum over all workers stays finite.
 func (p *optimizerWorkers) finish(pass *SparsePass, rows int64, sums []float64, loss, weight float64,
 	more ...float64) (*Contribution, error) {
 	d := len(pass.State) / p.host.config.Pulled

@@ -45,7 +45,10 @@ type session struct {
 	// unchecked says that the node gets no work yet, because its first dial-back has not ended: see linkWatcher.
 	unchecked bool
 
-	// These decide whether the node's lease has expired.
+	// These decide whether the node's lease has expired. A silence from which the node has recently returned shows that
+	// the cluster is overloaded, and may excuse one of another node that is up to 4 times as long. A node is under load
+	// if it has recently worked hard for a while without completing a round. Its heartbeats may then be seconds late,
+	// so it has a longer lease.
 	heartbeat      heartbeatTracker // when its last message arrived, and how regular they are
 	overload       overloadMeter    // its longest recent silence
 	load           loadMeter        // whether it is under load

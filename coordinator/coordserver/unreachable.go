@@ -116,6 +116,7 @@ func (w *linkWatcher) leaveLocked(now time.Time, x *session) {
 // admitLocked has the jobs told of a new node, at once unless they have just been told of others.
 func (w *linkWatcher) admitLocked(now time.Time, x *session) {
 	w.unannounced = append(w.unannounced, x)
+	// tickEvery, 100 ms, is the interval of Server.tick.
 	if now.Sub(w.announcedAt) >= tickEvery { // otherwise the next tick announces it, with any others
 		w.announceJoinsLocked(now)
 	}
@@ -269,7 +270,7 @@ func (x *session) condition(now time.Time) reachability.Condition {
 	if x.idle {
 		late = lateIdle
 	}
-	// overload has the node's longest recent silence, and when that ended.
+	// overload has the node's longest recent silence, and when that ended. It counts for overloadMemory, which is 10 s.
 	wasLate := x.overload.silence > lateIdle && now.Sub(x.overload.ended) <= overloadMemory
 	switch {
 	case now.Sub(x.heartbeat.last) > late:

@@ -5,7 +5,8 @@ package coordserver
 //
 // Some things wait for a write, because the next coordinator must know of them: certain orders, such as those that end
 // a job on its nodes, and in a Raft group the events and the outcome that clients may see (jobRecord.committed).
-// leadership.term changes with each election, and is unrelated to the terms of workers.
+// leadership.term changes with each election, and is unrelated to the terms of workers. "The lock" is environment.mu,
+// which guards all job records and sessions, and is never held during I/O.
 
 import (
 	"sync"
@@ -20,7 +21,9 @@ import (
 //
 // Server.Run runs it in the background. Calls that must not return before their change is stored, such as Submit, also
 // call writeAll themselves. Most writes hold up nothing, because state that is lost in a crash is reported again by the
-// nodes or recomputed. jobDriver.mustPersistFirstLocked names the exceptions.
+// nodes or recomputed. But a job's orders wait in jobRecord.orders if the job has ended, if one of them is a step of a
+// stream or ends the first fit of data.refit, or, in a Raft group, if one creates, moves, replicates or promotes
+// ranges. Later orders wait behind them. jobDriver.mustPersistFirstLocked tests for these cases.
 type storeWriter struct {
 	*environment
 	jobs      *jobTable     // tells whether a job still exists after its write

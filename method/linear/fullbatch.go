@@ -105,7 +105,10 @@ func (m *Model) Product(rows *batch.CSR, keep func(i int) bool, rowHessians []fl
 // gradient nor the optimum.
 func (m *Model) DampedHessian(rows *batch.CSR, keep func(i int) bool, point []float32, damping float64,
 	gradient []float64, hessian *gram.Sum) (n int64, loss float64) {
-	// barrier.Barrier gives the further curvature for a row's margin and label.
+	// barrier.Barrier gives the further curvature for a row's margin and label, at a damping of 1. It falls only as a
+	// power of the distance from the corner: it is 1/(1+|margin|) for the logistic loss, and 1/((y·margin-1)² + 0.01)
+	// for the hinge loss with the label y = ±1. MeanSquare counts the 1 of the bias as a value, and is capped at 2²⁰ so
+	// that a huge row cannot make all steps vanish.
 	barrier, damps := m.smooth.(objective.Barrier)
 	return m.accumulate(rows, keep, point, gradient, func(i int, columns []uint32, values []float32, margin, h float64) {
 		if damps && damping > 0 {

@@ -84,6 +84,8 @@ func idleStepOf(rule Rule) idleStep {
 		amount := func(n RoundInfo) float64 { return r.atRound(n.Turn).penalty.untouched(n) }
 		return idleStep{amount: amount, weights: 1, accumulator: 1, epsilon: r.epsilon}
 	// This rule stores its accumulators divided by accumulatorUnitRoot², and uses the rate at the middle of the round.
+	// The root of a stored accumulator is thus accumulatorUnitRoot = 32 times too small, so the amount is divided by
+	// the same. adaptiveEpsilon, 1e-30, only avoids a division by 0.
 	case normalizedAdaGrad:
 		amount := func(n RoundInfo) float64 {
 			return r.penalty.untouched(n) / accumulatorUnitRoot * r.decay(float64(n.Turn)+0.5)
@@ -135,7 +137,7 @@ func (r DeferredL2) Slots() int { return r.Rule.Slots() + 1 }
 // Lazy implements Rule.
 func (DeferredL2) Lazy() bool { return true }
 
-// Tick returns the clock after a round. It is capped so that it stays finite as a float32.
+// Tick returns the clock after a round. It is capped at MaxSetting, 1e30, so that it stays finite as a float32.
 func (r DeferredL2) Tick(clock float64, round RoundInfo) float64 {
 	return min(clock+float64(r.idle.amount(round)), MaxSetting)
 }

@@ -19,11 +19,17 @@ import (
 //
 //   - Strengths has the levels. Those up to the index Strong rarely overfit, and Usual is the index of a typical best
 //     one. Thorough says that the model is small enough for a longer search.
+//   - The dispersion is the factor between the loss and a negative log-likelihood, and so measures the noise of the
+//     labels. For the squared loss it is the residual variance, 2·loss. p.dispersion estimates it at the accepted point,
+//     as the sum of the rows' squared gradients divided by that of their second derivatives.
 //   - The null model has only biases, and NullLoss is its mean loss above that of a perfect model. Deviance is above 0
 //     for losses, such as those of counts, whose dispersion falls as the fit improves. Their values may have an unknown
 //     offset, so rules that use the size of the loss apply only if Deviance is 0.
-//   - p.noise is the dispersion divided by Rows, the effective number of rows. That is one nat of log-likelihood in
-//     units of the mean loss. p.scale is about what the fit has gained so far, and roughShare of it is negligible here.
+//   - p.noise(loss) is the dispersion at that mean loss divided by Rows, the effective number of rows. That is one nat
+//     of log-likelihood in units of the mean loss.
+//   - p.scale(loss) is what tolerances are relative to: the decrease of the objective since the fit began, but at least
+//     p.noise(loss). In a nearly perfect fit that decrease dwarfs what is left, so it is first capped: at loss for the
+//     squared loss, at 5 times the dispersion if Deviance is above 0, and otherwise at 30·loss.
 //   - p.stuck says that two line searches in a row have failed. p.convergesFast says that the last step has gained at
 //     most a tenth of the one before, in a job that is large enough to rely on that.
 //   - In a regression the losses of validation rows are capped, and pass.clipped is the sum of what that has removed.
@@ -107,6 +113,7 @@ func (p *path) underfits(pass *passSums) bool {
 // changed that loss by.
 func (p *path) settled(pass *passSums, change float64) bool {
 	gain := p.validationBefore - p.validation
+	// A change below roughShare, a thousandth, of the scale is negligible even if the level has gained nothing.
 	bound := max(settledShare*math.Abs(gain), roughShare*p.scale(p.validation))
 	// The level is worse than the previous one and still getting worse, while the fit converges.
 	overfits := gain < 0 && change > 0 && p.decreases[0] < p.decreases[1]

@@ -14,8 +14,8 @@ import (
 // hostWorkers.smallness.
 //
 // A topic is a singular vector of the data matrix A. The values here are the computed eigenvalues of AᵀA, which are the
-// squared singular values. unitRoundoff is the relative rounding error of float32, and underflow is the eigenvalue
-// below which float32 products lose digits.
+// squared singular values. unitRoundoff, 2⁻²⁴, is the relative rounding error of float32, and underflow, 1e-36, is the
+// eigenvalue below which float32 products lose digits.
 
 // shape is the size of the data matrix.
 type shape struct {
@@ -83,6 +83,7 @@ func (p *hostWorkers) smallness(a trainer.Assignment) (largest float64, err erro
 	if known, ok := p.smallnesses.Load(a.Worker()); ok {
 		return known.(float64), nil
 	}
+	// p.rows counts the rows of the block of vectors that a pass multiplies, which has one for each column of A.
 	columns := make([]magnitude, p.rows())
 	err = p.EachShard(a, func(rows *batch.CSR, trains func(i int) bool) {
 		for i := range rows.Rows() {
