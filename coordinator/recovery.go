@@ -65,12 +65,15 @@ type recoveryStats struct {
 	// stallPhases has the beginnings and ends of the stalls, for the Timeline.
 	stallPhases []PhaseStart
 
+	// A RetryCounter counts interruptions at one point of the job, and starts again when the job has moved on. Those
+	// within a second count as one. At maxRetries (10) the job fails, since it may itself be crashing its nodes.
+
 	// rollbacks counts the rollbacks to the same checkpoint.
 	rollbacks RetryCounter
 	// takeovers counts the takeovers at the same version.
 	takeovers RetryCounter
-	// steps counts the interruptions of each piece of work, such as one worker or unit, by the name from
-	// Placement.stepOf.
+	// steps counts the interruptions of each piece of work, such as one worker or unit, by a name for it, such as
+	// "writing the model".
 	steps map[string]RetryCounter
 }
 

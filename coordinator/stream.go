@@ -190,13 +190,15 @@ func (s *streamWorkflow) reload(p PersistentState, _ jobData) takeoverMode {
 	s.era = p.Era + 1
 	s.checkpoints.complete = p.Checkpoints
 	s.ranges.era = s.era
-	// The upper bits of a term count the job's coordinators, so these terms exceed those of all earlier ones.
+	// The bits of a term above the low termBits (32) have the incarnation, which counts the job's coordinators. So these
+	// terms exceed those of all earlier ones.
 	s.workers.minTerm = param.Term(s.incarnation) << termBits
 	return replayLog
 }
 
 // waitsFor names the node or the source that the job waits for. While rounds run, it leaves that to the Machine. owner
-// is whom it waits for, and why a phrase with that subject.
+// is whom it waits for, and why a phrase with that subject. pollEvery, a second, is the pause before a source that was
+// empty or unavailable is asked again, and before other retries.
 func (s *streamWorkflow) waitsFor() (owner, why string) {
 	c := &s.source
 	source := job.Shown(s.job.Data.Train.Path)
@@ -225,7 +227,7 @@ func (s *streamWorkflow) waitsFor() (owner, why string) {
 		return source, c.headFault
 	case s.phase == Scanning:
 		return string(c.request.node), "reads the head of the stream, and fits the features to it"
-	// The log keeps the segments since a checkpoint, so it fills up only while checkpoints keep failing.
+	// The log keeps the segments since a checkpoint, so it reaches maxLog (512) only while checkpoints keep failing.
 	case len(s.Log) >= maxLog:
 		return commaList(s.ranges.nodes()), "must write a checkpoint before more rows are read"
 	case len(c.lag.Unavailable) > 0:

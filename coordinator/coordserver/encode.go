@@ -162,6 +162,7 @@ func (r *jobRecord) encodePlacement(m *parleyv1.CoordinatorMessage, o coordinato
 	id := string(r.id)
 	spec := r.machine.Job().Canonical
 	switch {
+	// Floor is the lowest valid term since the last rollback. The trainer ends its workers that have lower ones.
 	case o.Route != nil:
 		m.Body = &parleyv1.CoordinatorMessage_Route{Route: &parleyv1.Route{
 			Job:    id,

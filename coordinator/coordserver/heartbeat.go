@@ -190,8 +190,8 @@ func (x *session) noteHeartbeat(now time.Time, h *parleyv1.Heartbeat) {
 }
 
 // ackDelayed acknowledges nodes whose heartbeats are queued behind their own large messages, so that they do not
-// disconnect. A node gives up on a coordinator that is silent for somewhat more than safeSilence, so this acts after
-// half of that.
+// disconnect. A node gives up on a coordinator that is silent for 4 s. safeSilence is 3 s, and this acts after half
+// of that.
 func (t *sessionTable) ackDelayed(now time.Time) {
 	for _, x := range t.byNode {
 		if now.Sub(x.ackedAt) > safeSilence/2 && (x.messagePending.Load() || x.heartbeat.last.After(x.ackedAt)) {

@@ -5,7 +5,8 @@ package coordserver
 //
 // The outcome of a job is what a client gets at its end: the report, or the fault. Routine events are those that recur
 // throughout a job, such as that of each epoch. Watchers are the calls of Watch that follow a job. A manifest describes
-// a dataset, and is packed, as compressed JSON, for orders and for the store.
+// a dataset, and is packed, as compressed JSON, for orders and for the store. The store keeps a directory for each job,
+// from which a later coordinator recovers it. A write saves the record's changes there, in the background.
 
 import (
 	"bytes"
@@ -46,21 +47,35 @@ type jobRecord struct {
 	hooks          kind.Hooks // those of the job's model kind; may be nil
 	// machine is replaced when the job is recovered, requeued, restarted after a pause, aborted or archived.
 	machine *coordinator.Machine
-	sharing sharingState // what the job has learned from sharing nodes with others
+	// sharing records the job's troubles on nodes that it shares with other jobs, such as shortages of memory and
+	// deaths of nodes, and what follows from them: which jobs it waits for, and whether it must run alone.
+	sharing sharingState
 
-	// An order is first in orders, then, encoded, in outbox if it has to wait there, and then in its session's queue.
-	orders           []coordinator.Order   // those that wait for a write: see mustPersistFirstLocked
-	ordersAwaitWrite bool                  // the state that some of them wait for is being written
-	outbox           []outgoingOrder       // those that wait for the first of them to be completed
-	orderedNodes     map[param.NodeID]bool // the nodes that have had orders, which the report counts
+	// orders has the machine's orders that may not be sent before the job's state is stored, because a later
+	// coordinator must know of them. Examples are a stream's steps and the job's end. Later orders wait behind them.
+	orders []coordinator.Order
+	// ordersAwaitWrite says that a write is in progress whose end releases the first of these orders. Meanwhile new
+	// orders wait too, so that they cannot overtake.
+	ordersAwaitWrite bool
+	// outbox has encoded orders on their way from orders to the queues of their nodes' sessions. Large fields, such as
+	// manifests, are added to an order without the lock, since that can take longer than a lease. The order waits here
+	// until then, and the job's later orders wait behind it. A goroutine empties the outbox whenever it has any.
+	outbox []outgoingOrder
+	// orderedNodes has the nodes that have had orders, which the report counts.
+	orderedNodes map[param.NodeID]bool
 
-	packed    *packedManifests   // caches the large fields of orders; nil before an order has needed it
-	packDue   bool               // packAheadLocked has not run for the latest manifests
-	manifests [2][]byte          // the packed manifests of the training and the test data, to be persisted
-	parts     []*dictionary.Part // the parts of dictionaries that those manifests name
+	// packed caches the large fields of orders. It is nil before an order has needed it.
+	packed *packedManifests
+	// packDue says that the job has new manifests. Once it is past the phase preparing, the jobDriver clears the flag
+	// and, if the transform is large, prepares the model's files in the background, so that saving need not wait.
+	packDue bool
+	// manifests has the packed manifests of the training and the test data, to be stored.
+	manifests [2][]byte
+	// parts has the parts of dictionaries that those manifests name.
+	parts []*dictionary.Part
 
 	tasks        []coordinator.BackgroundTask // the machine's tasks that have not begun, in order
-	runningTasks bool                         // a goroutine is in runTasks
+	runningTasks bool                         // a goroutine is working through the tasks
 
 	events  [][]byte       // the event log: the JSON lines of events.jsonl, without their newlines
 	recent  [][]byte       // the latest events that are not routine, for Status
@@ -72,16 +87,24 @@ type jobRecord struct {
 	ended      time.Time          // the system time of its end; zero until it is over
 	outcome    *parleyv1.Outcome  // its report or its fault; nil until it is over
 	score      *parleyv1.JobScore // the main metric of the outcome; nil if that has none
-	summary    jobSummary         // what else the list of jobs shows of the outcome
+	summary    jobSummary         // for the list of jobs: the partitions read, and the verdict of run.publish
 	modelBytes int64              // the size of its stored model; 0 if it has none
 	delivery   *resultDelivery    // how its results reach the output; nil if that is not tracked
-	archived   bool               // the events and most of the outcome are only on disk: see archive
+	archived   bool               // it ended a while ago, so its events and most of its outcome are only on disk
 
-	dirty          bool           // it may have changed, and is in jobDriver.unwritten
-	written        writtenState   // what has been handed to the store
-	writesInFlight int            // the writes that were captured, and have not finished
-	committed      committedState // what the Raft group has committed; unused without a group
-	setAside       string         // the StoreChange.SetAside for the write of its outcome; usually empty
+	// dirty says that the record may have changed since its last write. It is then listed in jobDriver.unwritten.
+	dirty bool
+	// written says which state, manifests, events and outcome are on disk or on their way there, so that the next write
+	// can leave them out.
+	written writtenState
+	// writesInFlight counts the writes that have taken their data from the record, and have not finished.
+	writesInFlight int
+	// committed says how many events the Raft group has committed, and whether it has the job's end. Watchers see no
+	// more than that, since the next leader might continue differently. It is unused without a group.
+	committed committedState
+	// setAside is empty unless the job has failed because its stored state could not be loaded. It is then the name to
+	// which the job's directory is moved before the failure is written, so that the state can still be examined.
+	setAside string
 }
 
 // blankOrders cancels the orders that wait for a write. Their number stays the same, because a write in progress has

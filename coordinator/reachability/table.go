@@ -87,7 +87,7 @@ const (
 	refusedFor = 2 * time.Second
 	// quietFor applies to timeouts between quiet nodes. A broken link stalls its job, so its nodes soon become quiet.
 	quietFor = 5 * time.Second
-	// busyFor applies to other timeouts. A saturated link may hold up heartbeats equally long.
+	// busyFor, a minute, applies to other timeouts. A saturated link may hold up heartbeats equally long.
 	busyFor = protocol.MaxSilence
 )
 

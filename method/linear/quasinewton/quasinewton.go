@@ -125,7 +125,9 @@ type passSums struct {
 	weight           float64 // the total weight of the training rows
 	squaredGradients float64 // the weighted sum of the training rows' squared gradients, for the first output
 	validationWeight float64 // the total weight of the validation rows; 0 in the final fit
-	clipped          float64 // what pass.validate has cut off the validation losses of outliers
+	// clipped is the weighted sum of what a cap has removed from the validation losses. In a regression, a row counts
+	// with at most its loss under the model with only a bias, plus MaxExcess, so that no outlier decides the search.
+	clipped float64
 	// trial has three sums over all keys that describe the trial point: its squared distance from the weights towards
 	// which the path's penalty pulls, the value of the job's own penalties, and the first-order change of the
 	// objective. They come from the ranges. Only worker 0 sets them, so that they count once.

@@ -117,7 +117,8 @@ func (s *solver) task() task {
 	if s.Dense { // measuring costs several passes, and the curvature of a dense column changes slowly
 		stale = s.line.Backtracks > 0 && s.age > 1 || s.age >= min(8, 3+s.path.passes/2)
 	}
-	// Stepped is false if the trial point is the accepted point. Dispersion is 0 only for the squared loss.
+	// Stepped is false if the trial point is the accepted point. Dispersion is the factor by which the loss's likelihood
+	// scales the variance of a label. It is 0 only for the squared loss, where the residuals estimate it instead.
 	t.refresh = !s.line.Stepped() || stale && s.Dispersion != 0 // the squared loss has a constant curvature
 	// The first HeadAfter passes do without the Gram matrix.
 	t.postponed = s.path.passes < s.HeadAfter
@@ -204,8 +205,10 @@ func (s *solver) Step(round param.Round, sums, scalars []float32) {
 	case phase == roundFirstLoop:
 		s.firstLoop(totals)
 	case phase == roundSolveHead:
-		// The decrement is the decrease of the objective that a Newton step with a diagonal Hessian predicts. The path
-		// uses it to tell when the fit has converged.
+		// With the diagonal preconditioner P, the two sums are y·P·y for the last change y of the gradient, which scales
+		// the next step, and g·P·g for the gradient g. Half of the second is the decrement: the decrease of the
+		// objective that a Newton step with a diagonal Hessian predicts. The path uses it to tell when the final fit has
+		// converged. The fits of the search leave it 0.
 		s.path.decrement = totals[1] / 2 // totals has the two sums of sumNorms, and then the entries of broadcastHead
 		if s.head != nil {
 			s.head.solve(totals[0], totals[2:])
@@ -283,11 +286,15 @@ func (s *solver) evaluate(sums, scalars []float32) {
 	s.recurses = false
 	s.reported.Fold = s.path.fold
 	s.reported.Weight = s.weight
+	// The objective of a pass is loss/weight + termPenalty + strength/2·termDistance, with the path's strength.
+	// path.objective is that of the accepted point.
 	change := s.path.objectiveOf(pass) - s.path.objective
 	slope := pass.trial[termSlope]
-	// A step is rejected if the objective has fallen by too little for its slope (the Armijo condition). Backtrack
-	// shortens it, or reports that the search has failed and returned to the accepted point. The path counts such
-	// failures as stalls, and is stuck after two in a row.
+	// A step is rejected unless the objective has fallen by more than 1e-4 of what its slope predicts (the Armijo
+	// condition). Backtrack shortens it, or reports that the search has failed and returned to the accepted point. That
+	// happens after too many tries, or when change and slope are both within roundingError, the least change that
+	// float32 weights resolve (1e-14 of the objective's scale). The path counts such failures as stalls, and is stuck
+	// after two in a row.
 	if s.line.Rejects(change, slope) {
 		if s.line.Backtrack(&s.recursion, change, slope, s.path.roundingError()) {
 			s.path.stalls++
@@ -309,15 +316,17 @@ func (s *solver) evaluate(sums, scalars []float32) {
 // beginAtEarlierModel takes the first pass of a fit that starts at the weights of model.start_from.
 func (s *solver) beginAtEarlierModel(sums []float32, pass *passSums) {
 	// Tolerances are relative to the gain, the decrease of the objective so far. Counting it from the null model, which
-	// has only biases and the loss NullLoss, ends the fit as near to the optimum as one from scratch. Deviance is above
-	// 0 for counts and a few other losses. These have an unknown offset, so their fits keep the stricter tolerance.
+	// has only biases and the loss NullLoss, ends the fit as near to the optimum as one from scratch. Deviance, how far
+	// the null model's mean loss lies above that of a perfect fit, is set only for counts and a few other losses. These
+	// have an unknown offset, so their fits keep the stricter tolerance.
 	if s.Deviance == 0 && pass.weight > 0 {
 		s.path.gain = max(0, s.NullLoss-s.path.objectiveOf(pass))
 	}
 	// A column that no row has any more has the optimum 0, which steps would only approach. Sparse and hashed models
-	// would then keep every column of all earlier days. Such a column is recognized by having no curvature. That tells
-	// nothing for the losses without Means, such as the hinge, since these have none on many rows. AllKeys says that
-	// ranges store the columns that no row has in any case.
+	// would then keep every column of all earlier days. Such a column is recognized by having no curvature. Means has
+	// each output's mean label or class share, and is nil unless the optimum's mean prediction equals that. The test
+	// tells nothing for the losses without Means, such as the hinge, since these have no curvature on many rows. AllKeys
+	// says that ranges store the columns that no row has in any case.
 	if s.AllKeys || s.Means == nil {
 		return
 	}

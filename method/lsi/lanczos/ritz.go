@@ -167,7 +167,8 @@ func (l *Lanczos) goal(p position, s *ritzPairs, last float64) (needed, complete
 	if needed > 0 && s.values[0] > maxCycleRatio*maxCycleRatio*last {
 		endAt(countFrom(s.values, s.values[0]/(ownScale*ownScale)))
 	}
-	// No more pairs can converge than a restart keeps.
+	// No more pairs can converge than a restart keeps. restartSize includes the locked columns. It is the topics plus a
+	// quarter of V's other columns, or half in a later cycle or an enlarged basis, rounded down to whole blocks.
 	if kept := l.restartSize(p) - p.locked; needed > kept {
 		endAt(kept)
 	}
@@ -193,7 +194,9 @@ func (l *Lanczos) goal(p position, s *ritzPairs, last float64) (needed, complete
 // the rounding errors of the cycle. Values that differ by more than 0.2% never count as equal, however large their
 // residuals are.
 func (s *ritzPairs) equal(i, j int) bool {
-	// unitRoundoff is the relative error of rounding to float32, in which the basis is stored.
+	// A Ritz value lies within its residual of some eigenvalue, and the test allows 50 times the largest residual from i
+	// to j. unitRoundoff, 2⁻²⁴, is the relative error of rounding to float32, in which the basis is stored. That error
+	// is relative to the cycle's largest value. A further millionth of value j is allowed in any case.
 	uncertain := float64(50*slices.Max(s.residuals[i:j+1])) + float64(unitRoundoff*s.values[0])
 	return s.values[i]-s.values[j] <= min(uncertain+float64(1e-6*s.values[j]), 2e-3*s.values[j])
 }

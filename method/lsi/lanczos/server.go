@@ -20,6 +20,10 @@ import (
 // block of V: first W ← (W - N·H)·S for the last columns N of V, and then W ← (W - V·H')·S'. An attachment is the data
 // that a range adds to its response to a pull, and a word is a float32.
 //
+// H = NᵀW and H' = VᵀW are the coefficients of W along those columns, so each subtraction leaves the part of W that is
+// orthogonal to them. S and S' are Block × Block, and make that part orthonormal. S is the inverse of R, the Cholesky
+// factor of its Gram matrix WᵀW - HᵀH. The second step removes what rounding errors have left of the first.
+//
 // The embedded position says how far the method has come:
 //
 //   - stageMean comes first with Center, and finds the means of the data's columns.
@@ -30,8 +34,9 @@ import (
 //     cycle of iteration begins. That keeps the converged vectors as the first locked columns of V, and sets precise,
 //     under which workers push float64s.
 //
-// All these matrices have a row for each column of the data, and the model has stride() parameters (keys) for each. Two
-// more rows follow the last column, for the singular values and the residuals.
+// All these matrices have a row for each column of the data, and the model has stride() parameters (keys) for each: one
+// for each of the Topics, and with Center one for the mean. Two more rows follow the last column, for the singular
+// values σ and the residuals ‖Aᵀu - σv‖/σ₁, where u and v are a topic's singular vectors, and σ₁ is the largest σ.
 
 // rangeState is the state of one range. It implements ps.State directly instead of using ps.DenseState, because worker
 // 0 gets messages of its own, and panels are too large to copy. Row i of its matrices belongs to the keys from i·stride
@@ -107,16 +112,17 @@ type rangeState struct {
 type workerState struct {
 	// h has the coefficients H of phase 1: capacity × Block, of which m rows are in use.
 	h []float64
-	// r is the Cholesky factor R of phase 1, Block × Block. Worker 0 computes the new columns of T from h and r in
-	// phase 2.
+	// r is the Cholesky factor R of phase 1, Block × Block. In phase 2, worker 0 computes the new columns of T as
+	// H + H'·R.
 	r []float64
 	// t is T = VᵀAᵀAV: capacity × capacity, of which m rows and columns are in use. Worker 0 gets only those in use,
 	// and only for a convergence check.
 	t []float64
 	// empty says which columns of the panel are empty. Every range keeps this.
 	empty []bool
-	// smallness is large if some row or column of the data has tiny entries. It is the sum of the workers' results of
-	// hostWorkers.smallness, and helps shape.rank to tell singular values of 0 from small ones.
+	// smallness is large if some row or column of the data has tiny entries. Each worker finds the row or column of
+	// its data whose nonzeros have the least geometric mean x, and this is the sum of their 1/x², which unlike a minimum
+	// can be pushed. It helps worker 0 to tell singular values of 0 from small ones.
 	smallness float64
 	// control is what worker 0 remembers of its decisions, such as when to check convergence next. Its method fields
 	// lists it for encoding.
