@@ -146,7 +146,8 @@ func (t *asyncParameters) applyAll(p *Push, round optim.RoundInfo, window uint32
 	clear(all.touched)
 }
 
-// capCounts limits the counts to 1 for gradient rules, whose share of the round is already in RoundInfo.Rows.
+// capCounts limits the counts to 1 for gradient rules. Such a rule divides a sum of gradients by RoundInfo.Rows, which
+// the caller has set to the contribution's rows times W. Each contribution thus already makes only 1/W of a round's step.
 func (t *asyncParameters) capCounts(counts []uint32) {
 	if t.rule.Local() {
 		return

@@ -29,6 +29,10 @@ type AdaptiveStepper interface {
 	// of a typical derivative, or 0. The block is the worker's mini-batch: row i has the elements offsets[i] to
 	// offsets[i+1]-1 of index, its keys, and of values.
 	//
+	// The state has two slots, the weights and their accumulators, so n is half of its length. The change of each is
+	// its new value minus its old one. round is the number of the current round, with which the
+	// learning rate decays.
+	//
 	// typical is that of an untrained model, and is 0 if it depends on the scale of the labels. AdaGrad starts a key's
 	// sum of squared gradients from it, so that the first rows with a rare feature do not determine its weight alone.
 	LearnRows(state []float32, offsets, index []uint32, values []float32, round int64, typical float64,
@@ -65,8 +69,8 @@ func (m *Model) Sharpen() { m.smooth = m.loss.Smoothed(objective.Smoothing{Sharp
 // loss. No other call may run at the same time.
 func (m *Model) Smooth(width float64) { m.smooth = m.loss.Smoothed(objective.Smoothing{Width: width}) }
 
-// DeriveAll computes the smoothed loss and its first two derivatives for many rows at once, as objective.DeriveAll
-// does. Package quasinewton calls it.
+// DeriveAll computes the smoothed loss and its first two derivatives for many rows at once. It sets losses and
+// hessians, and overwrites each margin with the first derivative. Package quasinewton calls it.
 func (m *Model) DeriveAll(losses, margins, hessians []float64, labels []float32) {
 	objective.DeriveAll(m.smooth, losses, margins, hessians, labels)
 }

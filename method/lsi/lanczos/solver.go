@@ -117,7 +117,10 @@ func (p *position) productWords() int {
 	return 1
 }
 
-// action is what worker 0 tells the ranges to do.
+// action is what worker 0 tells the ranges to do. After X has been measured, it accepts X if all residuals meet the
+// tolerance and no singular value can be missing, or if no pass is left to find one. Otherwise it asks to examine X,
+// and then chooses among the last three actions. Improving X replaces it by better vectors from the span of X and
+// AᵀA·X.
 type action int
 
 const (
@@ -169,7 +172,7 @@ type control struct {
 	cut int
 	// verified is the number of leading topics of the result that are complete and converged.
 	verified int
-	// obstacle says why the other topics are not.
+	// obstacle says why the other topics are not: the passes have run out, or float32 cannot resolve their values.
 	obstacle obstacle
 }
 
