@@ -180,7 +180,8 @@ def speed(r: Rig) -> None:
     after, seconds = resource.getrusage(resource.RUSAGE_CHILDREN), time.monotonic() - began
     cpu = after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
     check(rows / seconds >= 200_000, f"{rows / seconds:,.0f} rows/s; {rows / cpu:,.0f} rows per CPU second")
-    bench = ["go", "test", "-vet=off", "-run", "^$", "-bench", "Kafka", "-benchtime", "1x", "./datashard/connector/stream"]
+    package = "./datashard/connector/stream"
+    bench = ["go", "test", "-vet=off", "-run", "^$", "-bench", "Kafka", "-benchtime", "1x", package]
     subprocess.run(bench, cwd=rig.ROOT, env=os.environ | {"PARLEY_BENCH_TOPIC": topic.url}, check=True)
 
     fresh = Topic(broker(), "fresh")
