@@ -151,7 +151,7 @@ func TestUnreachable(t *testing.T) {
 	}
 	defer silent.Close()
 	for address, args := range map[string][]string{silent.Addr().String(): {"train", "job.yaml"}, freeAddress(t): {"status"}} {
-		p.refused(exitUnreachable, "cluster unreachable: no response from "+address+": is an agent running there? Use the port of its --bind", append(args, "--cluster", address)...)
+		p.refused(exitUnreachable, "cluster unreachable: no response from "+address+": is an agent running there? Use the port of its --bind, not that of --http", append(args, "--cluster", address)...)
 	}
 	p.refused(exitUsage, `--cluster "here:1:2" is not host:port: give the --bind address of an agent, such as 127.0.0.1:7700`, "train", "job.yaml", "--cluster", "here:1:2")
 }
