@@ -51,7 +51,9 @@ func (m *slotMatrix) slot(s int) (columns []uint32, values []float32) {
 // copyRow writes the nonzeros of a row in the order of the slots, and returns their number. There must be
 // room for one of each slot.
 func (m *slotMatrix) copyRow(columns []uint32, values []float32, row int) (n int) {
-	from, fromValues, stride := m.columns, m.values[:len(m.columns)], m.stride
+	from := m.columns
+	fromValues := m.values[:len(m.columns)]
+	stride := m.stride
 	for at := row; at < len(from); at += stride {
 		columns[n], values[n] = from[at], fromValues[at]
 		n += int(bit(from[at] != noColumn))

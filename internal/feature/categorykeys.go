@@ -54,7 +54,9 @@ func (in *Parser) CategoryKeys(column int, rows []int32) (keys *dictionary.Keys,
 		k.Text = c.Text
 		return k, nil
 	}
-	text, n, earlier := in.keyText[:0], int32(0), in.repeats(column)
+	text := in.keyText[:0]
+	n := int32(0)
+	earlier := in.repeats(column)
 	if earlier != nil {
 		in.keyOfRow, in.firstKeys = buffer.Resize(in.keyOfRow, in.Batch.Rows), buffer.Resize(in.firstKeys, len(rows))
 		first = in.firstKeys
@@ -73,6 +75,9 @@ func (in *Parser) CategoryKeys(column int, rows []int32) (keys *dictionary.Keys,
 		k.End[n] = uint32(len(text))
 		n++
 	}
-	in.keyText, k.Text, k.Start, k.End = text, text, k.Start[:n], k.End[:n]
+	in.keyText = text
+	k.Text = text
+	k.Start = k.Start[:n]
+	k.End = k.End[:n]
 	return k, first
 }

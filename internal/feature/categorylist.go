@@ -44,7 +44,9 @@ func parseCategories(text []byte, memory *scratch.Region) *CategoryList {
 	var previous []byte
 	valid := dictionary.EachJSON(text, func(name []byte) bool {
 		l.ascending = l.ascending && (l.n == 0 || string(previous) < string(name))
-		l.n, l.bytes, previous = l.n+1, l.bytes+len(name), name
+		l.n++
+		l.bytes += len(name)
+		previous = name
 		return true
 	})
 	if !valid {
@@ -182,7 +184,9 @@ func (l *CategoryList) UnmarshalJSON(data []byte) (err error) {
 		err = names.UnmarshalJSON(data)
 		list = dictionary.ListOf(names)
 	}
-	l.n, l.bytes, l.loaded = list.Len(), list.Bytes(), list
+	l.n = list.Len()
+	l.bytes = list.Bytes()
+	l.loaded = list
 	return err
 }
 

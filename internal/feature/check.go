@@ -241,7 +241,9 @@ func (f *Feature) prepare(in *Parser, column int, out []float64) []float64 {
 // scaled sets out to the numbers times a factor, and to NaN where there are none. It reports whether
 // no cell is wrong and all results fit a float32. Missing cells cost it no branch.
 func (n *NumericCells) scaled(out []float64, factor float64) bool {
-	values, states, nan := n.Values[:len(out)], n.States[:len(out)], math.Float64bits(math.NaN())
+	values := n.Values[:len(out)]
+	states := n.States[:len(out)]
+	nan := math.Float64bits(math.NaN())
 	var largest uint64
 	for row, x := range values {
 		known := -uint64(bit(states[row] == CellPresent))

@@ -37,7 +37,9 @@ func (in *Parser) beginCodes() {
 		v.Binding = in.Binding
 		v.Batch.Columns = buffer.Resize(v.Batch.Columns, columns)
 		v.numbers = buffer.Resize(v.numbers, columns)
-		v.Batch.Columns[i], v.numbers[i].fresh, coded.values = *c.Values, false, c.Values.Len()
+		v.Batch.Columns[i] = *c.Values
+		v.numbers[i].fresh = false
+		coded.values = c.Values.Len()
 	}
 }
 

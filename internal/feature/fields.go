@@ -76,7 +76,9 @@ func (a *Applier) addFields(dst *coded.Builder, in *Parser, slopes bool) {
 		field++
 	}
 	for i, cells := range a.fields {
-		f, b, numbers := &a.binding.Features[i], &a.t.def.States[i], a.binding.preparedValues[i]
+		f := &a.binding.Features[i]
+		b := &a.t.def.States[i]
+		numbers := a.binding.preparedValues[i]
 		// A missing number usually has no nonzero but its indicator, and then both share a field.
 		twoFields := b.Indicator && f.Kind == NumericKind && float32(b.mean(f)) != 0
 		if center, scale, ok := a.denseScaling(i); ok && !slopes {

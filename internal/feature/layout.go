@@ -100,8 +100,13 @@ func (l *Layout) layOutModule() error {
 
 // prepareLookups sets up how the categories of feature i are found.
 func (l *Layout) prepareLookups(i int) {
-	b, f, rules := &l.def.States[i], &l.def.Config.Features[i], l.def.Config.Rules
-	spec, values, parts, plain := *f, b.Values, len(f.Parts), f.IsPlain()
+	b := &l.def.States[i]
+	f := &l.def.Config.Features[i]
+	rules := l.def.Config.Rules
+	spec := *f
+	values := b.Values
+	parts := len(f.Parts)
+	plain := f.IsPlain()
 	b.buildIndex = sync.OnceValue(func() categoryIndex {
 		index := categoryIndex{names: dictionaryOf(values, parts)}
 		if rules.Has(compat.CanonicalCategories) && plain {

@@ -351,7 +351,9 @@ func (e *WordEncoder) readNumberLists(in *Parser, c *InputColumn) {
 		}
 		first, words := e.readList(in, c, row), e.at(c, row)
 		for i := first; i < e.List.Len(); i++ {
-			text, at, fault := e.Element(in, i), c.Length-e.List.Len()+i, NoFault
+			text := e.Element(in, i)
+			at := c.Length - e.List.Len() + i
+			fault := NoFault
 			if c.Type == usermodel.Integer {
 				var x int64
 				x, fault = IntegerOfText(text)

@@ -35,7 +35,9 @@ func (in *Parser) Numbers(column int) *NumericCells {
 
 func (in *Parser) parseNumbers(column int) *NumericCells {
 	n, r := &in.numbers[column], in.Binding.Readings[column]
-	n.Values, n.States, n.Unusual = buffer.Resize(n.Values, in.Batch.Rows), buffer.Resize(n.States, in.Batch.Rows), n.Unusual[:0]
+	n.Values = buffer.Resize(n.Values, in.Batch.Rows)
+	n.States = buffer.Resize(n.States, in.Batch.Rows)
+	n.Unusual = n.Unusual[:0]
 	n.fresh, n.Typed = true, false
 	if r.IsTime() && in.Binding.Rules.Has(compat.NumericTimes) {
 		return in.timeNumbers(n, column)

@@ -51,7 +51,9 @@ func mergeExchange(n int, compare func(i, j int)) {
 // copyRow is slotMatrix.copyRow in the order of the columns, for a row of the tile that was sorted last.
 // It is false if two nonzeros share a column.
 func (s *tileSorter) copyRow(m *slotMatrix, columns []uint32, values []float32, row int) (n int, ok bool) {
-	from, stride, last := m.values[row:], uint32(m.stride), noColumn
+	from := m.values[row:]
+	stride := uint32(m.stride)
+	last := noColumn
 	values = values[:len(columns)]
 	for n = range columns {
 		key := s.keys[n%maxSortedSlots][uint(row)%tileRows]

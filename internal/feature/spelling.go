@@ -77,7 +77,9 @@ func codeAliases(values *CategoryList, part, parts int) (aliases map[string]stri
 		_, digits := cell.Digits([]byte(name), 0, len(name))
 		return digits && name != "" && len(name) <= longestCode
 	}
-	shortest, longest, padded := longestCode, 0, false
+	shortest := longestCode
+	longest := 0
+	padded := false
 	for i := part; i < len(names); i += parts {
 		if name := names[i]; isCode(name) {
 			shortest, longest = min(shortest, len(name)), max(longest, len(name))

@@ -36,7 +36,9 @@ func (in *Parser) Weights() *NumericCells {
 	if n.fresh {
 		return n
 	}
-	n.fresh, n.Values, n.States = true, buffer.Resize(n.Values, in.Batch.Rows), buffer.Resize(n.States, in.Batch.Rows)
+	n.fresh = true
+	n.Values = buffer.Resize(n.Values, in.Batch.Rows)
+	n.States = buffer.Resize(n.States, in.Batch.Rows)
 	in.skipAbsent(n.States, in.Column(b.WeightAt))
 	for row, state := range n.States {
 		if state == CellAbsent {

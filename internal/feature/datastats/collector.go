@@ -119,7 +119,10 @@ func CompileFor(s fitting.Spec, m *plan.Manifest) (*fitting.Plan, error) {
 	if m.Sparse || !s.Rules.Has(compat.TypeInference) {
 		return Compile(s, m.Names, m.Sparse, m.Hashed)
 	}
-	s.Kinds, s.Commas, s.Locale, s.Counted = readings(m.Kinds), m.Commas, coltype.Locale(m.Locale), m.Counted
+	s.Kinds = readings(m.Kinds)
+	s.Commas = m.Commas
+	s.Locale = coltype.Locale(m.Locale)
+	s.Counted = m.Counted
 	s.KeepsSingles = s.Trees && s.Rules.Has(compat.CategoryStatistics) && m.Rows <= fitting.MostRowsWithSingles
 	if m.Counted {
 		s.Rows = m.Rows
@@ -479,7 +482,9 @@ func (f *Collector) Test(m, like *plan.Manifest) (*plan.Manifest, error) {
 }
 
 func (f *Collector) complete(m *plan.Manifest, s *fitting.Summary) {
-	m.Nonzeros, m.MoreLabels, m.Labels = s.Nonzeros, s.MoreLabels, manifestLabels(s.Labels)
+	m.Nonzeros = s.Nonzeros
+	m.MoreLabels = s.MoreLabels
+	m.Labels = manifestLabels(s.Labels)
 	m.Warnings = slices.Concat(m.Warnings, UnmatchedKeys(m.Files[0].Path, f.total().AllRows().Labels().UnmatchedKeys()))
 	m.NameLabels()
 	m.Least, m.LikelyTimes = nil, nil

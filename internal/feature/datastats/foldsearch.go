@@ -49,7 +49,9 @@ var allKeys = []plan.KeyRange{{Most: math.MaxUint64}}
 
 // count begins a pass.
 func (s *FoldSearch) count(pending []plan.KeyRange) {
-	s.folds.Pending, s.found, s.kinds = pending, make([]keyHistogram, len(pending)), CellKinds{}
+	s.folds.Pending = pending
+	s.found = make([]keyHistogram, len(pending))
+	s.kinds = CellKinds{}
 }
 
 // Done reports whether the boundaries are known.

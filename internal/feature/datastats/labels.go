@@ -20,7 +20,9 @@ import (
 // SpecFor is SpecOf for the rows that a job trains on, whose labels are kept exact.
 func SpecFor(j *job.Job) fitting.Spec {
 	s := SpecOf(&j.Data)
-	s.Target, s.Inference, s.Trees = targetOf(j), j.Model.Inference, j.Model.About().OrderOnly
+	s.Target = targetOf(j)
+	s.Inference = j.Model.Inference
+	s.Trees = j.Model.About().OrderOnly
 	s.FitsTrainingRows = !j.Run.FitsHeldOutRows()
 	s.Decomposition = fitting.DecompositionOf(j)
 	s.Binary = j.NeedsTwoClasses()
@@ -59,7 +61,9 @@ func (f *Collector) recode(m *plan.Manifest, codes bool, offset float64) {
 	switch {
 	case codes:
 		labels, more := f.total().AllRows().Labels().Codes()
-		m.Labels, m.MoreLabels, m.Least = manifestLabels(labels), more, nil
+		m.Labels = manifestLabels(labels)
+		m.MoreLabels = more
+		m.Least = nil
 	case offset != 0 && m.Least != nil: // the label counts are of values rounded without the offset: drop them
 		m.Labels, m.MoreLabels = nil, true
 		m.Least.Value = float32(float64(m.Least.Value) - offset)

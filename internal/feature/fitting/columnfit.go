@@ -67,7 +67,9 @@ func (cf *columnFit) countNumbers(in *batchCounter) {
 			continue
 		}
 		if c, d := &cf.stats[i], in.Dense(i); d != nil {
-			c.numbers, c.least, c.most = c.numbers+int64(len(d.Values)), min(c.least, d.Least), max(c.most, d.Most)
+			c.numbers += int64(len(d.Values))
+			c.least = min(c.least, d.Least)
+			c.most = max(c.most, d.Most)
 			c.total.AddDense(d)
 		} else {
 			c.add(in.count(i).values)

@@ -48,7 +48,9 @@ func (c *planCompiler) decomposition() {
 	all, hasNumbers := d.Standardize != nil && *d.Standardize, len(r.Auto) > 0
 	for i := range r.Features {
 		if f := &r.Features[i]; f.Kind == feature.NumericKind && !f.Trend {
-			f.Binary, f.Standardize, hasNumbers = true, f.Standardize || all, true
+			f.Binary = true
+			f.Standardize = f.Standardize || all
+			hasNumbers = true
 		}
 	}
 	if all && !hasNumbers && !c.Failed() {
@@ -88,7 +90,9 @@ func (d *Decomposition) fitNumbers(b *feature.State, spec *feature.Feature, m *s
 		return
 	}
 	mean, deviation := m.MeanDeviation()
-	b.Mean, b.Range, b.Constant = mean, []float64{m.Min(), m.Max()}, standardize && m.Constant()
+	b.Mean = mean
+	b.Range = []float64{m.Min(), m.Max()}
+	b.Constant = standardize && m.Constant()
 	if standardize && !b.Constant && deviation > 0 {
 		b.Deviation = deviation
 	}

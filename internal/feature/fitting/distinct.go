@@ -59,7 +59,9 @@ type valueCounter struct {
 // count returns the values with their counts, in the memory of dst.
 func (c *valueCounter) count(dst []stats.ValueCount, chosen []float64) []stats.ValueCount {
 	c.slots = buffer.Resize(c.slots, 1<<feature.RecentBits)
-	slots, dst, n := (*[1 << feature.RecentBits]uint32)(c.slots), buffer.Resize(dst, len(chosen)), 0
+	slots := (*[1 << feature.RecentBits]uint32)(c.slots)
+	dst = buffer.Resize(dst, len(chosen))
+	n := 0
 	for _, x := range chosen {
 		b := math.Float64bits(x)
 		slot := &slots[feature.RecentSlot(b)]

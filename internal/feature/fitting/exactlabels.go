@@ -74,7 +74,9 @@ func (l *LabelFit) countExact(in *batchCounter, first BatchOrigin, row int) {
 
 func (e *exactLabelStats) merge(d *exactLabelStats) {
 	e.codes.merge(&d.codes)
-	e.least, e.most, e.fractions = min(e.least, d.least), max(e.most, d.most), e.fractions || d.fractions
+	e.least = min(e.least, d.least)
+	e.most = max(e.most, d.most)
+	e.fractions = e.fractions || d.fractions
 	maps.Copy(e.matched, d.matched)
 }
 

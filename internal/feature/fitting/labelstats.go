@@ -93,7 +93,9 @@ func (l *labelStats) insert(value float32, c labelCount) {
 	l.numbers[math.Float32bits(value)] = l.last
 	l.fractions = l.fractions || float64(value) != math.Trunc(float64(value))
 	if param.TooManyLabels(len(l.numbers), !l.fractions) {
-		l.tooManyNumbers, l.numbers, l.last = true, nil, nil
+		l.tooManyNumbers = true
+		l.numbers = nil
+		l.last = nil
 	}
 }
 

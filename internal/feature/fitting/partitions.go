@@ -76,7 +76,9 @@ func (s *partitionSection) reset(source partitionSource, held bool) {
 // code encodes or decodes the section. The names are one text, and their lengths and counts are pairs of uvarints.
 func (s *partitionSection) code(c *stats.Codec) {
 	s.source = partitionSource{c.Text(s.source.name), c.Flag(s.source.listed), c.Flag(s.source.ids)}
-	s.held, s.full, s.terms = c.Flag(s.held), c.Flag(s.full), c.Bytes(s.terms)
+	s.held = c.Flag(s.held)
+	s.full = c.Flag(s.full)
+	s.terms = c.Bytes(s.terms)
 	s.keepsSingles, s.runBytes = c.Flag(s.keepsSingles), c.Count(s.runBytes)
 	for _, x := range []*coltype.CategoryStats{&s.kept, &s.dropped} {
 		c.Counts(&x.Distinct, &x.Recurring, &x.Bytes, &x.Words)
@@ -98,7 +100,9 @@ func (s *partitionSection) code(c *stats.Codec) {
 func (s *partitionSection) decodeSizes(sizes []byte, n int) bool {
 	starts, ends, counts := buffer.Resize(s.names.Start, n), buffer.Resize(s.names.End, n), buffer.Resize(s.counts, n)
 	s.names.Start, s.names.End, s.counts = starts, ends, counts
-	end, at, limit := uint64(0), 0, min(uint64(len(s.names.Text)), math.MaxUint32)
+	end := uint64(0)
+	at := 0
+	limit := min(uint64(len(s.names.Text)), math.MaxUint32)
 	for i := range counts {
 		var size, count uint64
 		if at+1 < len(sizes) && sizes[at]|sizes[at+1] < 0x80 {
@@ -243,7 +247,9 @@ func (m *detachMemory) detachIDs(ids *dictionary.Dictionary, source partitionSou
 // Reuse gives a new Fit the memory of another one of the same Plan, which must not be used afterwards. Growing the
 // dictionaries anew for each unit would take as long as filling them.
 func (f *Fit) Reuse(old *Fit) {
-	f.in, f.some, f.detaching = old.in, old.some, old.detaching
+	f.in = old.in
+	f.some = old.some
+	f.detaching = old.detaching
 	reuse := func(d, old *categoryCounts) {
 		d.names, d.byID = old.names, old.byID[:0]
 		if d.names.Len() > 0 {

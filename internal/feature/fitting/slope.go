@@ -68,7 +68,9 @@ const denseCross, discreteRange = 10, 31
 
 // findProduct turns the continuous parts of cross i into numeric factors, if its combinations are too rare to learn.
 func (t *transformBuilder) findProduct(i int) {
-	r, spec, d := &t.Config, t.Config.Features[i], &t.fit.features.listed[i].dictionary
+	r := &t.Config
+	spec := t.Config.Features[i]
+	d := &t.fit.features.listed[i].dictionary
 	if len(spec.Parts) < 2 || spec.Slope != "" || t.plan.warm.continues(i) || !d.full && d.namedRows() >= denseCross*int64(d.named()) {
 		return
 	}
@@ -92,7 +94,9 @@ func (t *transformBuilder) findProduct(i int) {
 // countsOf returns the counts of the categories of feature i of def: by bins, and without the parts that findProduct
 // has removed.
 func (ff *featureFit) countsOf(def *feature.Definition, i int) *categoryCounts {
-	from, to, d := &ff.plan.config.Features[i], &def.Config.Features[i], &ff.listed[i].dictionary
+	from := &ff.plan.config.Features[i]
+	to := &def.Config.Features[i]
+	d := &ff.listed[i].dictionary
 	if def.Config.WithBins(i) && !d.full {
 		binned := d.mapBinned(to.Parts, func(feature int, bits uint64) []byte {
 			return strconv.AppendInt(nil, int64(def.States[feature].BinOf(math.Float64frombits(bits))), 10)
@@ -113,7 +117,9 @@ func (ff *featureFit) countsOf(def *feature.Definition, i int) *categoryCounts {
 // columns are nearly collinear with the main effects of the categories. So it is centered if the job has those main
 // effects, which then absorb the shift. Only hashed columns are scaled here, since training scales the others.
 func (t *transformBuilder) centerSlopes(i int) {
-	r, spec, b := &t.Config, &t.Config.Features[i], &t.States[i]
+	r := &t.Config
+	spec := &t.Config.Features[i]
+	b := &t.States[i]
 	if w := &t.plan.warm; w.continues(i) {
 		b.Centers, b.Deviation = w.fitted[i].Centers, w.fitted[i].Deviation
 		return
@@ -126,7 +132,9 @@ func (t *transformBuilder) centerSlopes(i int) {
 			fitMoments(&own, m, true, r.Rules)
 		}
 		zero, unit := standardUnits(&t.States[at], &r.Features[at])
-		mean, deviation, center := zero+own.Mean/unit, own.Deviation/unit, 0.0
+		mean := zero + own.Mean/unit
+		deviation := own.Deviation / unit
+		center := 0.0
 		hasMainEffects := spec.IsProduct() && len(spec.Factors) == 1 ||
 			len(spec.Factors) == 0 && r.CategoryOf(spec.Parts) >= 0
 		if hasMainEffects && !t.plan.spec.Decomposition.isNonnegative() {

@@ -73,9 +73,14 @@ func (d *categoryCounts) eachAbsentFrom(e *categoryCounts, visit func(name []byt
 // held-out rows if that is nil. t is the Transform that Finish has made.
 func (f *Fit) UnseenIn(t *feature.Transform, test *Fit) []param.Warning {
 	def := t.Definition()
-	set, share, advice := "test", 0.01, "check their spelling, or train on rows that have them"
+	set := "test"
+	share := 0.01
+	advice := "check their spelling, or train on rows that have them"
 	if test == nil { // new categories among later rows or other groups are ordinary, and the score accounts for them
-		test, set, share, advice = f.held, "holdout", 0.1, "if new rows will be like these, add features that describe the categories"
+		test = f.held
+		set = "holdout"
+		share = 0.1
+		advice = "if new rows will be like these, add features that describe the categories"
 	}
 	if test == nil || def.Config.HashBits > 0 {
 		return nil

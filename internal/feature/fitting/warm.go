@@ -254,7 +254,9 @@ func (t *transformBuilder) continueNumbers(i int) feature.State {
 
 // continueCategories fits a categorical feature to the earlier categories, and to the frequent new ones in d.
 func (t *transformBuilder) continueCategories(i int, d *categoryCounts) {
-	was, spec, b := t.plan.warm.fitted[i], &t.Config.Features[i], &t.States[i]
+	was := t.plan.warm.fitted[i]
+	spec := &t.Config.Features[i]
+	b := &t.States[i]
 	parts, fresh := len(spec.Parts), newCategoryCounts(maxCategories)
 	for name, n := range d.all {
 		if !was.HasCategory(name) {
