@@ -144,10 +144,9 @@ const minSweepRounds = 64
 // interval, so that sweeps are rare where columns live long.
 func (l *admissionTracker) advance(rows rowStore) {
 	if l.TTL > 0 && (param.Round(l.version)+1)%(minSweepRounds+l.TTL/4) == 0 {
-		// Only a slabStore, which holds columns of several keys, gives up its expired columns here. Other stores keep
-		// the old values, which resetExpired hides.
-		if s, ok := rows.(*slabStore); ok {
-			s.eachColumn(func(offsets []uint32) { s.drop(l.expiredColumns(offsets)) })
+		// A flatStore has no memory to free. It keeps the old values, which resetExpired hides.
+		if listed, ok := rows.(listedRows); ok {
+			listed.eachColumn(func(offsets []uint32) { rows.drop(l.expiredColumns(offsets)) })
 		}
 		l.seen.eachColumn(func(offsets []uint32) { l.seen.drop(l.expiredColumns(offsets)) })
 	}

@@ -149,3 +149,24 @@ func testLives(t *testing.T, l AdmissionPolicy, large bool) {
 		t.Errorf("%d columns have rows, where %d of %d may", x.index.count(), most, columns)
 	}
 }
+
+// A column of a single key is kept in a pagedStore, or in a hashStore if the model is very wide. Both must free it.
+func TestExpiredKeysAreFreed(t *testing.T) {
+	const columns, inUse = 1000, 7
+	for name, penalized := range map[string]param.Key{"paged": columns, "hashed": 2 * maxPagedColumns} {
+		r := NewRange(Spec{Span: param.Span{Hi: columns}, Width: 1, Workers: 1, PerTally: 1000, Wide: true,
+			Penalized: penalized, Method: ruleOf(t, "sgd", 0, 1), Admission: AdmissionPolicy{TTL: 3}})
+		mustPush(t, r, push(0, 0, 0.25, upTo(columns)...))
+		for round := param.Round(1); round < minSweepRounds; round++ {
+			mustPush(t, r, push(0, round, 0.25, inUse))
+		}
+		if stored := r.Stored(); len(stored) != 1 || stored[0] != inUse {
+			t.Errorf("%s: %d columns have rows, want only column %d", name, len(stored), inUse)
+		}
+		want := make([]float32, columns)
+		want[inUse] = 0.25 * minSweepRounds
+		if !sameBits(r.Weights(nil), want) {
+			t.Errorf("%s: the sweep has changed the weights", name)
+		}
+	}
+}
