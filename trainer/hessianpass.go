@@ -62,6 +62,12 @@ type hessianSums struct {
 	gram *gram.Sum
 }
 
+// maxHeldOutSquaredNorm bounds the squared norm of a fold's held-out gradient, so the norm is below about 2·10¹⁶. Only
+// a model whose validation loss is hopeless exceeds that. The bound must be far below the square of maxGradientNorm,
+// which SparsePass.Finish applies to the sums of all folds together: otherwise held-out gradients that each pass here
+// could have the whole pass rejected.
+const maxHeldOutSquaredNorm = maxGradientNorm
+
 // hessianPass returns a worker's contribution to a pass if the job's solver is Damped. A single model has d·(d+1) sums:
 // its gradient and its Hessian. Each fold's model has d·(d+2), since its held-out gradient follows. Pushed returns the
 // number of all these sums, divided by d.
@@ -95,10 +101,8 @@ func (p *optimizerWorkers) hessianPass(a Assignment) (*Contribution, error) {
 			// gram fills only the upper triangle. Without folds, p.finish completes the matrix.
 			mirror(m.hessian, d)
 			// If only the held-out gradient overflows, report a huge validation loss but keep the training sums. The
-			// negated comparison also catches NaN. Both limits leave room for the sum over all workers.
-			// maxGradientNorm is the largest float32 divided by 2²⁰, and here bounds the squared norm. OverflowLoss is
-			// the largest float64 divided by 2²⁰.
-			if !(linalg.Dot(m.heldOut, m.heldOut) < maxGradientNorm) {
+			// negated comparison also catches NaN.
+			if !(linalg.Dot(m.heldOut, m.heldOut) < maxHeldOutSquaredNorm) {
 				clear(m.heldOut)
 				m.heldOutLoss = OverflowLoss
 			}
