@@ -213,14 +213,14 @@ func (d *diagnosis) delays() (list []delay) {
 		}
 		// Other programs are blamed only if they had at least half of the idle cores. With a mini-batch method they
 		// claim before the links: a node that waits for a core responds late, and the steady traffic of short rounds
-		// then resembles a full link. With any method they claim after the links, so with a mini-batch method they can
-		// get up to twice the contended share.
-		if contended >= idle/2 && !d.job.Method().FullBatch() {
+		// then resembles a full link. With a full-batch method they claim after the links.
+		isContended := contended >= idle/2
+		if isContended && !d.job.Method().FullBatch() {
 			programs[phase] = take(contended)
 		}
 		links[phase] = take(d.transferring(phase))
-		if contended >= idle/2 {
-			programs[phase] += take(contended)
+		if isContended && d.job.Method().FullBatch() {
+			programs[phase] = take(contended)
 		}
 		if phase == trainingPhase {
 			// Round trips get the time of pushes and pulls that the links have not claimed for moving the bytes.

@@ -146,6 +146,20 @@ func TestOverloadedMachines(t *testing.T) {
 	}
 }
 
+// Other processes are blamed only for the cores that they had. The rest of the idle time is the phase's own.
+func TestOtherProcessesCountOnce(t *testing.T) {
+	s := newLoadScript(t, 1)
+	if s.job.Method().FullBatch() {
+		t.Fatal("the test needs a mini-batch method")
+	}
+	s.idleCores = 0.4
+	s.spend(Training, 10, 0.4)
+	summary := s.usage.utilization(workersWith([3]time.Duration{3, 6, 1})).Summary
+	if !strings.HasPrefix(summary, otherProcesses) || !strings.Contains(summary, "The training phase cost another") {
+		t.Error(summary)
+	}
+}
+
 // TestUtilization has a wait before the job, a node that only coordinates, one that leaves, one that joins, a phase
 // that comes twice, and an end after the last heartbeat.
 func TestUtilization(t *testing.T) {
