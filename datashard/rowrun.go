@@ -130,12 +130,13 @@ func linePrefix(text []byte) string {
 	line = bytes.TrimSuffix(line, []byte{'\r'})
 	more := ""
 	if len(line) > most {
-		line = line[:most]
-		more = "..."
-		// Drop the bytes of a character that the cut has divided.
-		for len(line) > most-utf8.UTFMax && !utf8.Valid(line[max(0, len(line)-utf8.UTFMax):]) {
-			line = line[:len(line)-1]
+		// Cut before a character that would be divided. In invalid text, none may begin within that distance.
+		end := most
+		for end > most-(utf8.UTFMax-1) && !utf8.RuneStart(line[end]) {
+			end--
 		}
+		line = line[:end]
+		more = "..."
 	}
 	return string(bytes.ToValidUTF8(line, []byte("\uFFFD"))) + more
 }

@@ -325,3 +325,15 @@ func TestFitted(t *testing.T) {
 		t.Errorf("%+v", rows)
 	}
 }
+
+func TestLinePrefixEndsWithAWholeCharacter(t *testing.T) {
+	for _, character := range []string{"a", "é", "語", "😀"} {
+		for shift := range 4 {
+			head := strings.Repeat("x", shift)
+			want := head + strings.Repeat(character, (200-shift)/len(character)) + "..."
+			if got := linePrefix([]byte(head + strings.Repeat(character, 300) + "\n")); got != want {
+				t.Errorf("%s after %d bytes: got %q, want %q", character, shift, got, want)
+			}
+		}
+	}
+}
