@@ -92,6 +92,7 @@ func (f *File) Random() io.ReaderAt {
 // ReopenedFile reads a local file without keeping it open. If it is replaced meanwhile, the CRCs of its rows differ.
 type ReopenedFile func() (*os.File, error)
 
+// ReadAt implements io.ReaderAt. Each call opens the file and closes it again.
 func (open ReopenedFile) ReadAt(p []byte, offset int64) (int, error) {
 	f, err := open()
 	if err != nil {

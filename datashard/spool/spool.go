@@ -62,6 +62,7 @@ type DiskError struct {
 	err  error
 }
 
+// Error names the file that was being decompressed, and says what to do if the disk is full.
 func (e *DiskError) Error() string {
 	text := fmt.Sprintf("%s: decompress into a temporary file: %v", e.path, e.err)
 	if diskspace.IsFull(e.err) {
@@ -70,6 +71,7 @@ func (e *DiskError) Error() string {
 	return text
 }
 
+// Unwrap returns the error of the operation on the temporary file.
 func (e *DiskError) Unwrap() error { return e.err }
 
 // bombRatio limits decompression bombs: a file may expand by this factor, gzip's maximum, plus rawfile.Limits.Bomb.

@@ -80,6 +80,7 @@ func (hr *Reader) Read(h *Header, f *rawfile.File, head []byte, separator byte, 
 // InvalidError says that the header of a text file is invalid.
 type InvalidError struct{ error }
 
+// Unwrap returns the error that says what is wrong with the header.
 func (e InvalidError) Unwrap() error { return e.error }
 
 // position says where a file's header is, for messages.
