@@ -41,6 +41,53 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 	}
 	m = &parleyv1.CoordinatorMessage{}
 	id := string(r.id)
+	switch {
+	case o.Scan != nil, o.Fit != nil, o.Prepare != nil:
+		fill = r.encodeDataOrder(m, o)
+	case o.Create != nil:
+		c := r.encodeCreate(o.Create)
+		if seed := r.machine.Seed(); seed != nil && c.From == nil {
+			c.Seed = rpc.Pack(seed)
+		}
+		m.Body = &parleyv1.CoordinatorMessage_Create{Create: c}
+		fill = r.fillCreate(c)
+	case o.Probe != nil, o.Snapshot != nil, o.Commit != nil:
+		fill = r.encodeCheckpointOrder(m, o)
+	case o.Evaluate != nil:
+		m.Body = &parleyv1.CoordinatorMessage_Evaluate{Evaluate: &parleyv1.Evaluate{
+			Job:   id,
+			Units: buffer.Map(o.Evaluate, rpc.Unit),
+		}}
+	// Poll asks a node for its progress now, instead of with its next heartbeat.
+	case o.Poll:
+		m.Body = &parleyv1.CoordinatorMessage_Poll{Poll: &parleyv1.Poll{}}
+	case o.Save != nil:
+		s := new(parleyv1.Save)
+		m.Body = &parleyv1.CoordinatorMessage_Save{Save: s}
+		fill = r.encodeSave(s, o.Save)
+	case o.Stream != nil:
+		s := &parleyv1.StreamOrder{Job: id}
+		m.Body = &parleyv1.CoordinatorMessage_Stream{Stream: s}
+		fill = r.encodeStreamOrder(s, o.Stream)
+	// End has a node drop the job. With Again the job starts over, and with Disowned it goes on without this node. The
+	// server that gets DonePlan, the hash of the plan, marks the checkpoints as those of a finished job.
+	case o.End != nil:
+		m.Body = &parleyv1.CoordinatorMessage_End{End: &parleyv1.End{
+			Job:      id,
+			Reason:   o.End.Reason,
+			Again:    o.End.Again,
+			Disowned: o.End.Disowned,
+			DonePlan: o.End.DonePlan,
+		}}
+	default:
+		r.encodePlacement(m, o)
+	}
+	return m, fill
+}
+
+// encodeDataOrder is encode for the orders by which trainers read the data before training.
+func (r *jobRecord) encodeDataOrder(m *parleyv1.CoordinatorMessage, o coordinator.Order) (fill func()) {
+	id := string(r.id)
 	spec := r.machine.Job().Canonical
 	switch {
 	case o.Scan != nil:
@@ -84,19 +131,20 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 			p.Train, p.Test = packed.manifests()
 			packed.stored() // cache it now, since it will be needed under the lock
 		}
-	case o.Create != nil:
-		c := r.encodeCreate(o.Create)
-		if seed := r.machine.Seed(); seed != nil && c.From == nil {
-			c.Seed = rpc.Pack(seed)
-		}
-		m.Body = &parleyv1.CoordinatorMessage_Create{Create: c}
-		fill = r.fillCreate(c)
+	}
+	return fill
+}
+
+// encodeCheckpointOrder is encode for the orders that find and write checkpoints.
+func (r *jobRecord) encodeCheckpointOrder(m *parleyv1.CoordinatorMessage, o coordinator.Order) (fill func()) {
+	id := string(r.id)
+	switch {
 	// A probe tests a server's access to the checkpoint location. With Write the server writes a probe file there, and
 	// otherwise it looks for that file. Restart has a stream job ignore the checkpoints of earlier jobs.
 	case o.Probe != nil:
 		m.Body = &parleyv1.CoordinatorMessage_Probe{Probe: &parleyv1.Probe{
 			Job:     id,
-			Spec:    spec(),
+			Spec:    r.machine.Job().Canonical(),
 			Write:   o.Probe.Write,
 			Find:    o.Probe.Find,
 			Restart: o.Probe.Restart,
@@ -123,36 +171,8 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		manifest := r.packCheckpoint(o.Commit)
 		m.Body = &parleyv1.CoordinatorMessage_Commit{Commit: c}
 		fill = func() { c.Manifest = manifest() }
-	case o.Evaluate != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Evaluate{Evaluate: &parleyv1.Evaluate{
-			Job:   id,
-			Units: buffer.Map(o.Evaluate, rpc.Unit),
-		}}
-	// Poll asks a node for its progress now, instead of with its next heartbeat.
-	case o.Poll:
-		m.Body = &parleyv1.CoordinatorMessage_Poll{Poll: &parleyv1.Poll{}}
-	case o.Save != nil:
-		s := new(parleyv1.Save)
-		m.Body = &parleyv1.CoordinatorMessage_Save{Save: s}
-		fill = r.encodeSave(s, o.Save)
-	case o.Stream != nil:
-		s := &parleyv1.StreamOrder{Job: id}
-		m.Body = &parleyv1.CoordinatorMessage_Stream{Stream: s}
-		fill = r.encodeStreamOrder(s, o.Stream)
-	// End has a node drop the job. With Again the job starts over, and with Disowned it goes on without this node. The
-	// server that gets DonePlan, the hash of the plan, marks the checkpoints as those of a finished job.
-	case o.End != nil:
-		m.Body = &parleyv1.CoordinatorMessage_End{End: &parleyv1.End{
-			Job:      id,
-			Reason:   o.End.Reason,
-			Again:    o.End.Again,
-			Disowned: o.End.Disowned,
-			DonePlan: o.End.DonePlan,
-		}}
-	default:
-		r.encodePlacement(m, o)
 	}
-	return m, fill
+	return fill
 }
 
 // encodePlacement is encode for the orders that move ranges and workers. They leave nothing to fill. Route tells a

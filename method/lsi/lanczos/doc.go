@@ -32,8 +32,9 @@
 //   - worker.go has the trainers' half, hostWorkers, a trainer.FullBatch. gram.go computes its products.
 //   - Worker 0 decides in orthogonal.go (step 2), iterate.go and ritz.go (steps 3 and 4), and convergence.go and
 //     rank.go (steps 5 and 6), with the helpers of matrix.go.
-//   - server.go has the servers' half, rangeState, a ps.State. sums.go computes its partial sums, steps.go carries out
-//     the decisions, and snapshot.go saves it.
+//   - server.go has the servers' half, rangeState, a ps.State. attachment.go has what it sends, and contribution.go
+//     what it receives. sums.go computes its partial sums, steps.go carries out the decisions, weights.go reads the
+//     model from it, and snapshot.go saves it.
 //   - center.go and update.go change the product, for model.center and model.init.
 //
 // # Concurrency

@@ -1,18 +1,16 @@
 package lanczos
 
 import (
-	"slices"
 	"sync"
 
 	"parley/internal/linalg"
 	"parley/internal/param"
-	"parley/internal/storage/record"
 	"parley/ps"
 )
 
-// This file has the servers' half of the method: the state of a range, what it sends to workers, and what it accepts
-// from them. ps.Range calls Attachment for each pull, Accepts for each push, and Apply with the sum of a round's
-// contributions. Apply takes the steps of steps.go, and prepares the next attachment with the sums of sums.go.
+// This file has the servers' half of the method: the state of a range, and its course from round to round. ps.Range
+// calls Attachment (attachment.go) for each pull, Accepts (contribution.go) for each push, and Apply with the sum of a
+// round's contributions. Apply takes the steps of steps.go, and prepares the next attachment with the sums of sums.go.
 //
 // The method finds the leading eigenvectors of AᵀA, for the data matrix A. An epoch has three rounds, called phases. In
 // phase 0 the workers compute W = AᵀA·P, where the panel P is the last Block columns of an orthonormal basis V. In
@@ -135,25 +133,6 @@ type workerState struct {
 	vectors int
 }
 
-// sent returns the fields that worker 0 pulls in a phase. When convergence is checked, T follows them.
-func (s *workerState) sent(p position, phase int) record.Fields {
-	if p.stage == stageIterate && phase == 2 {
-		return record.Fields{s.fields(), &s.largest, &s.vectors, s.empty, s.r, s.h[:p.m*len(s.empty)]}
-	}
-	return record.Fields{s.fields(), &s.smallness}
-}
-
-// panelAttachment is the response to pulls of one version.
-type panelAttachment struct {
-	// head has the position and, in phase 0, the mean.
-	head []float32
-	// panel has the range's rows of the panel in phase 0. It may alias the basis, whose block stays intact for one more
-	// version.
-	panel []float32
-	// sums has the partial sums and the workerState, which only worker 0 gets.
-	sums []float32
-}
-
 // NewState implements ps.FullBatch.
 func (l *Lanczos) NewState(spec ps.Spec) ps.State {
 	k := l.stride()
@@ -232,244 +211,6 @@ func (t *rangeState) randomize(block []float32, column int) {
 	}
 }
 
-// attachment returns the attachment of the current version. It reuses the memory of sums.
-func (t *rangeState) attachment(sums []float32) (attachment panelAttachment) {
-	attachment.head = t.position.fields().Append(nil)
-	if t.stage == stageDone {
-		return attachment
-	}
-	if t.phase() == 0 {
-		attachment.head = linalg.AppendWords(attachment.head, t.mean)
-		attachment.panel = t.panel()
-	}
-	// sumCount is the number of sums over all ranges, such as dot products of columns, that this round needs. The range
-	// attaches its share of them for worker 0.
-	if t.method.sumCount(t.position, t.phase()) > 0 {
-		parts := t.partialSums(attachment.panel)
-		attachment.sums = record.Fields{new(len(parts)), parts}.Append(sums[:0])
-		if t.isFirst && t.phase() > 0 {
-			attachment.sums = t.forWorker0().Append(attachment.sums)
-		}
-	}
-	return attachment
-}
-
-// panel returns what workers multiply in this epoch.
-func (t *rangeState) panel() []float32 {
-	switch {
-	case t.stage == stageMean:
-		return nil
-	case t.stage == stageMeasure:
-		return t.nextVectors()
-	case t.m == 0:
-		return t.initialPanel()
-	}
-	return t.block(t.m/t.method.Block-1, 0, t.rows)
-}
-
-// nextVectors returns the columns of X that are multiplied next.
-func (t *rangeState) nextVectors() []float32 {
-	k := t.method.Topics
-	n := t.method.panelWidth(t.position)
-	panel := make([]float32, 0, t.rows*n)
-	for row := range t.rows {
-		panel = append(panel, t.vectors[row*k+t.near:][:n]...)
-	}
-	return panel
-}
-
-// forWorker0 returns the part of the workerState that worker 0 needs in this round.
-func (t *rangeState) forWorker0() record.Fields {
-	s := &t.solverState
-	n := t.capacity()
-	s.largest = 0
-	s.vectors = t.locked
-	for i := t.locked; i < t.m; i++ {
-		// An empty column has 0 on the diagonal of T.
-		if x := s.t[i*n+i]; x > 0 {
-			s.largest = max(s.largest, x)
-			s.vectors++
-		}
-	}
-	fields := s.sent(t.position, t.phase())
-	epoch := int(t.version) / PhaseRounds
-	// A convergence check needs the eigenvectors of T. It is due as scheduled, and at the latest when V is full.
-	if t.stage == stageIterate && t.phase() == 2 && t.method.checkIsDue(t.position, epoch, &s.control) {
-		for i := range t.m {
-			fields = append(fields, s.t[i*n:][:t.m])
-		}
-	}
-	return fields
-}
-
-// Attachment implements ps.State. It returns the pieces of the response to a worker's pull, for the current or the
-// previous version.
-func (t *rangeState) Attachment(w param.Worker, previous bool) [][]float32 {
-	attachment := t.attachments[0]
-	if previous {
-		attachment = t.attachments[1]
-	}
-	if w == 0 {
-		return [][]float32{attachment.head, attachment.panel, attachment.sums}
-	}
-	return [][]float32{attachment.head, attachment.panel}
-}
-
-// Accepts implements ps.State. It reports whether a contribution has the length that the round needs, and whether
-// worker 0's decision is valid. A float64 takes two words. In stageMean a worker pushes a sum for each row of the
-// range, and the total weight of the data, in place of a product. sumCount is the number of sums over all ranges in a
-// phase, and without any, worker 0 has nothing to decide.
-func (t *rangeState) Accepts(p *ps.Push) bool {
-	switch {
-	case len(p.Offsets) > 0:
-		return false
-	case t.stage == stageDone:
-		return len(p.Change) == 0
-	// Besides the rows, the 2 counts the total weight and the smallness.
-	case t.phase() == 0 && t.stage == stageMean:
-		return len(p.Change) == 2*(t.rows+2+t.method.sumCount(t.position, 0))
-	case t.phase() == 0:
-		// panelWidth is Block while the method iterates. productWords is 1, or 2 if precise. The 1 below is the
-		// smallness.
-		product := t.rows * t.method.panelWidth(t.position) * t.productWords()
-		return len(p.Change) == product+2*(1+t.method.sumCount(t.position, 0))
-	case t.method.sumCount(t.position, t.phase()) == 0:
-		return len(p.Change) == 0
-	}
-	return t.decodeDecision(p.Change)
-}
-
-// Floats returns the part of a contribution that is summed as float32s: the products of phase 0 in the first cycle. All
-// else is float64s.
-func (t *rangeState) Floats(p *ps.Push) []float32 {
-	if t.phase() == 0 && t.stage != stageDone && !t.precise {
-		return p.Change[:t.rows*t.method.panelWidth(t.position)]
-	}
-	return nil
-}
-
-// decodeDecision sets decision and pushed from worker 0's contribution, and reports whether that is well formed.
-func (t *rangeState) decodeDecision(words []float32) bool {
-	words, err := t.decision.fields().Cut(words)
-	t.pushed = linalg.FromWords(t.pushed[:0], words)
-	return err == nil && len(words) == 2*t.decisionLength() &&
-		linalg.FiniteScalar(t.decision.control.progress.residual) &&
-		!slices.ContainsFunc(t.pushed, func(x float64) bool { return !linalg.FiniteScalar(x) })
-}
-
-// decisionLength returns the number of float64s that must follow worker 0's decision in this round, or -1 if the
-// decision is invalid. In stageIterate, the action extend only appends a block to V. restart shrinks V to its best n
-// Ritz vectors, and finish makes them X. Both also need the m×n coefficients of these, and a row of their eigenvalues.
-// In stageMeasure, accept takes X as the result. refine and relock need two k×k matrices that improve X, and its k
-// eigenvalues. After refine X is measured again, and after relock a new cycle begins with d.locked of its columns.
-func (t *rangeState) decisionLength() int {
-	b := t.method.Block
-	k := t.method.Topics
-	m := t.m
-	n := 2*m*b + b*b // H', S' and the panel's columns of T
-	switch d := &t.decision; {
-	case t.stage == stageMeasure && t.phase() == 1:
-		return 4 * k // the sums for Lanczos.singularValues
-	case t.stage == stageMeasure && d.action == accept:
-		return 0
-	case t.stage == stageMeasure && (d.action == refine || d.action == relock) && 0 <= d.locked && d.locked <= k:
-		return (2*k + 1) * k // subspace.improvement
-	case t.stage == stageMeasure: // any other action is invalid
-	case t.phase() == 1:
-		return t.near*b + 2*b*b // H, S and R
-	case d.extra < t.extra || d.extra > maxExtraColumns: // invalid
-	case d.action == extend:
-		return n
-	case d.action == restart:
-		return n + (m+1)*t.method.restartSize(t.position)
-	case d.action == finish:
-		return n + (m+1)*k
-	}
-	return -1
-}
-
-// add takes the sum of a round's contributions. In phase 0 that is the column sums of stageMean or the product W, and
-// otherwise it is worker 0's decision.
-func (t *rangeState) add(p *ps.Push) {
-	defer p.Release()
-	switch {
-	case t.stage == stageDone:
-	case t.phase() > 0:
-		if len(p.Change) > 0 && t.decodeDecision(p.Change) && t.isFirst {
-			t.solverState.control = t.decision.control
-		}
-	case t.stage == stageMean:
-		t.setMean(linalg.FromWords(nil, p.Change))
-	case t.stage == stageMeasure:
-		t.storeProduct(t.roundedProduct(p.Change))
-	default: // W takes over the memory of the contribution
-		t.releaseWork()
-		t.work = t.roundedProduct(p.Change)
-		t.release = p.Done
-		p.Done = nil
-		// The product of an empty column is 0. A random direction takes its place, so that the basis can go on growing.
-		for column, empty := range t.solverState.empty {
-			if empty {
-				t.randomize(t.work, column)
-			}
-		}
-	}
-}
-
-// roundedProduct returns AᵀA·P in float32, from the sum of the contributions to phase 0, which it may overwrite. In an
-// update it adds the product of P with the rows that the earlier model stands for (update.go), before it rounds.
-func (t *rangeState) roundedProduct(words []float32) []float32 {
-	n := t.method.panelWidth(t.position)
-	rounded := words[:t.rows*n]
-	totals := linalg.FromWords(nil, words[t.rows*n*t.productWords():])
-	t.solverState.smallness = max(t.solverState.smallness, totals[0])
-	if t.precise {
-		rounded = make([]float32, t.rows*n)
-	} else if !t.method.Update {
-		return rounded
-	}
-	// In an update, earlier is D·EᵀP, and AddMul below adds E times that. s.w has a leaf's rows of the product in
-	// float64.
-	earlier := t.earlierCoefficients(totals[1:])
-	t.eachLeaf(func(s *leafScratch, lo, hi int) {
-		if hi = min(hi, t.columns); lo >= hi {
-			return
-		}
-		if t.precise {
-			s.w = linalg.FromWords(s.w[:0], words[2*lo*n:2*hi*n])
-		} else {
-			s.w = linalg.AppendDoubles(s.w[:0], words[lo*n:hi*n])
-		}
-		if stride := t.method.stride(); t.method.Update {
-			linalg.AddMul(s.w, t.earlier[lo*stride:hi*stride], stride, stride, earlier, n)
-		}
-		linalg.Round(rounded[lo*n:hi*n], s.w)
-	})
-	return rounded
-}
-
-// storeProduct takes the next columns of W.
-func (t *rangeState) storeProduct(columns []float32) {
-	k := t.method.Topics
-	n := t.method.panelWidth(t.position)
-	if t.work == nil {
-		t.work = make([]float32, t.rows*k)
-	}
-	for row := range t.rows {
-		copy(t.work[row*k+t.near:], columns[row*n:(row+1)*n])
-	}
-	t.near += n
-}
-
-// releaseWork gives the memory of W back.
-func (t *rangeState) releaseWork() {
-	if t.release != nil {
-		t.release()
-	}
-	t.work = nil
-	t.release = nil
-}
-
 // Apply implements ps.State. It takes the sum of a round's contributions, takes the step of the round's phase, and
 // makes the attachment of the next version.
 func (t *rangeState) Apply(sum *ps.Push) {
@@ -500,49 +241,3 @@ func (t *rangeState) Apply(sum *ps.Push) {
 
 // phase returns the phase of the current round.
 func (t *rangeState) phase() int { return int(t.version % PhaseRounds) }
-
-// Read sets dst to some of the Weights, for evaluations. Pulls name no parameters, so the version is the current one.
-func (t *rangeState) Read(dst []float32, offsets []uint32, _ bool) {
-	var row []float32
-	first := 0 // the offset of row
-	stride := t.method.stride()
-	for i, offset := range offsets {
-		if int(offset) >= first+len(row) {
-			first = int(offset) / stride * stride
-			row = t.appendRow(row[:0], first/stride)
-		}
-		dst[i] = row[int(offset)-first]
-	}
-}
-
-// Weights appends the model's parameters to dst: X, followed by a row of singular values and a row of residuals. The
-// mean, if any, is a further column. They are 0 until X is found.
-func (t *rangeState) Weights(dst []float32) []float32 {
-	dst = append(make([]float32, 0, len(dst)+t.rows*t.method.stride()), dst...) // make can be preempted
-	for row := range t.rows {
-		dst = t.appendRow(dst, row)
-	}
-	return dst
-}
-
-// appendRow appends one row of the Weights.
-func (t *rangeState) appendRow(dst []float32, row int) []float32 {
-	switch k := t.method.Topics; {
-	case t.vectors == nil:
-		return append(dst, make([]float32, t.method.stride())...)
-	case row < t.columns:
-		dst = append(dst, t.vectors[row*k:][:k]...)
-	case row == t.valuesRow:
-		for _, x := range t.measured {
-			dst = append(dst, float32(x.Value))
-		}
-	default:
-		for _, x := range t.measured {
-			dst = append(dst, float32(x.Residual))
-		}
-	}
-	if t.method.Center {
-		dst = append(dst, float32(t.mean[row]))
-	}
-	return dst
-}
