@@ -41,14 +41,11 @@ func (j *Job) SparseCounts() bool {
 }
 
 // MayHaveShortState reports whether the job's checkpoints may lack the parts of a range's state that were added later.
-// That is so for all of release 0.2.1 and earlier, and for those of nmf from before it extrapolated.
+// That is so for all of release 0.2.1 and earlier, for those of nmf from before it extrapolated, and for those of
+// additive models up to release 0.6.0.
 func (j *Job) MayHaveShortState() bool {
-	return j.Run.Rules < 3 || j.Run.Rules < 14 && j.Method().Name == "hals"
+	return j.Run.Rules < 3 || j.Run.Rules < 14 && j.Method().Name == "hals" || j.Run.Rules < 15 && j.Method().HasTerms
 }
-
-// MayHaveOtherHistory reports whether the job's checkpoints may have the L-BFGS history and line search of an additive
-// model in the layout of release 0.6.0. They also lack the last slot of today's solver.
-func (j *Job) MayHaveOtherHistory() bool { return j.Run.Rules < 15 && j.Method().HasTerms }
 
 // HasRoughTopics reports whether the job's saved nmf model finds a row's topic weights by coordinate descent alone.
 func (r *Run) HasRoughTopics() bool { return r.Rules < 9 }

@@ -3,6 +3,7 @@ package agent
 import (
 	"slices"
 
+	"parley/internal/job"
 	"parley/internal/linalg"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
@@ -13,19 +14,45 @@ import (
 
 // This file is the servers' half of the migration in coordinator/migrate.go.
 
-// migrateSnapshot adapts a snapshot of an earlier release (job.Job.MayHaveShortState) to a range that continues at the given version.
-func migrateSnapshot(s *ps.Snapshot, spec ps.Spec, version param.Version) {
-	// State that later releases added comes at the end of a range's state and starts at 0, so padding suffices. That
-	// covers the momentum for many workers, the clock of lazy L2, and the Hessian, the prior and the extrapolation
-	// of nmf.
-	pad := func(x []float32, n int) []float32 { return append(x, make([]float32, max(0, n-len(x)))...) }
-	if spec.FullBatch() != nil {
-		s.Memory = pad(s.Memory, len(ps.NewRange(spec).Snapshot().Memory))
-	} else if s.Offsets != nil {
-		s.State = pad(s.State, len(s.Offsets)*spec.Width*spec.Slots())
-	} else {
-		s.State = pad(s.State, spec.Span.Len()*spec.Slots())
+// migrateSnapshot adapts a snapshot that may be of an earlier release to a range that continues at the given version.
+// A job keeps the rules of the release that began it, so only the size of a snapshot tells which release wrote it. One
+// that this release has written stays as it is.
+func migrateSnapshot(s *ps.Snapshot, j *job.Job, spec ps.Spec, version param.Version) {
+	if j.MayHaveShortState() {
+		completeState(s, spec, j.Method().HasTerms)
+		rewind(s, spec, version)
 	}
+}
+
+// completeState adds the state that later releases have introduced. That comes at the end of a range's slots and
+// memory, and starts at 0. It covers the momentum for many workers, the clock of lazy L2, the Hessian, the prior and the
+// extrapolation of nmf, and the column sums of an additive model, which the next pass measures.
+func completeState(s *ps.Snapshot, spec ps.Spec, additive bool) {
+	pad := func(x []float32, n int) []float32 { return append(x, make([]float32, max(0, n-len(x)))...) }
+	keys := spec.Span.Len()
+	if s.Offsets != nil {
+		keys = len(s.Offsets) * spec.Width
+	}
+	floats := keys * spec.Slots()
+	if spec.FullBatch() == nil {
+		s.State = pad(s.State, floats)
+		return
+	}
+	initial := ps.NewRange(spec).Snapshot().Memory
+	// The earlier solver of additive models has a slot less. A range without keys shows it only by its memory, whose
+	// line search and history have another layout. So the solver begins anew at the accepted point, which costs a pass
+	// or two, and leads to the same optimum.
+	if additive && (len(s.State) == floats-keys && keys > 0 || len(s.Memory) != len(initial)) {
+		s.Memory = initial
+		s.State = pad(s.State, floats)
+		trial, accepted := s.State[:keys], s.State[keys:2*keys]
+		copy(trial, accepted)
+	}
+	s.Memory = pad(s.Memory, len(initial))
+}
+
+// rewind takes a snapshot back to the given version, if it is of a later one.
+func rewind(s *ps.Snapshot, spec ps.Spec, version param.Version) {
 	if s.Version <= version {
 		return
 	}
@@ -38,21 +65,6 @@ func migrateSnapshot(s *ps.Snapshot, spec ps.Spec, version param.Version) {
 	if s.Clocks != nil {
 		s.Clocks, s.Applied = slices.Repeat([]param.Round{param.Round(version)}, spec.Workers), s.Applied*int64(spec.Workers)
 	}
-}
-
-// restartSolver makes an additive model's solver begin anew at the accepted point of a snapshot, if the snapshot is of an
-// earlier release (job.Job.MayHaveOtherHistory). That costs a pass or two, and leads to the same optimum. The snapshots
-// that this release writes for the same job have a memory of another length, and stay as they are.
-func restartSolver(s *ps.Snapshot, spec ps.Spec) {
-	initial := ps.NewRange(spec).Snapshot().Memory
-	if len(s.Memory) == len(initial) {
-		return
-	}
-	s.Memory = initial
-	keys := len(s.State) / (spec.Slots() - 1) // the last slot is new, and the first pass fills it
-	s.State = append(s.State, make([]float32, keys)...)
-	trial, accepted := s.State[:keys], s.State[keys:2*keys]
-	copy(trial, accepted)
 }
 
 // applySeed sets new ranges to the weights in an order, to those of model.start_from, or to those of a retired solver's

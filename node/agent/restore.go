@@ -86,11 +86,8 @@ func (w *jobRanges) restore(store checkpoint.Store, m *parleyv1.Create, specs []
 		group.Go(func() (err error) {
 			ranges[i], err = w.restoreRange(ctx, from.GetDir(), parts[spec.ID], spec, func(dir string, part checkpoint.Part) (*ps.Snapshot, error) {
 				s, err := readSnapshot(ctx, store, dir, part)
-				if err == nil && j.MayHaveShortState() {
-					migrateSnapshot(s, spec, param.Version(from.GetVersion()))
-				}
-				if err == nil && j.MayHaveOtherHistory() {
-					restartSolver(s, spec)
+				if err == nil {
+					migrateSnapshot(s, j, spec, param.Version(from.GetVersion()))
 				}
 				return s, err
 			})
