@@ -14,6 +14,7 @@ import (
 	"parley/internal/net/pki"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
+	"parley/node/agent"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -34,6 +35,9 @@ func (r *modelRelay) Fetch(q *parleyv1.FetchRequest, stream grpc.ServerStreaming
 		return err
 	}
 	rpc.CompressReplies(stream.Context())
+	if q.GetEarly() {
+		return r.fetchEarly(param.JobID(q.GetJob()), stream)
+	}
 	id, number, isVersion := strings.Cut(q.GetJob(), "/"+artifact.VersionsDir+"/")
 	if isVersion {
 		return r.fetchVersion(q, id, number, stream)
@@ -63,6 +67,18 @@ func (r *modelRelay) Fetch(q *parleyv1.FetchRequest, stream grpc.ServerStreaming
 		return n.agent.Models().Fetch(q, stream)
 	}
 	return err
+}
+
+// fetchEarly sends the files of a running job's model that are final already.
+func (r *modelRelay) fetchEarly(id param.JobID, stream grpc.ServerStreamingServer[parleyv1.FetchReply]) error {
+	if r.node.coord == nil {
+		return param.Errorf(param.NotOwner, "only the coordinator has the files of job %s while it runs", id)
+	}
+	files, err := r.node.coord.EarlyModelFiles(id)
+	if err != nil {
+		return err
+	}
+	return agent.SendPrepared(files, stream)
 }
 
 // forward sends the model that another node has, and reports whether it has begun to.

@@ -20,6 +20,8 @@ func (s *submission) follow(ctx context.Context, id string) (*Result, error) {
 	s.announce(s.job, id)
 	w := &watcher{Observer: s.Observer, log: client.NewEventWriter(s.output, s.job, s.continues && !s.job.Publishes())}
 	defer w.log.Close()
+	w.early = s.cluster.DownloadEarly(s.output, id)
+	defer w.early.Close()
 	// The output already has a model, and opening it has checked that the model may be replaced.
 	if _, err := artifact.Open(s.output.Dir); err == nil && !s.job.IsStream() {
 		w.log.Replaces = true
@@ -67,7 +69,13 @@ func (r *run) announce(j *job.Job, id string) {
 type watcher struct {
 	Observer
 	log     *client.EventWriter
-	resumed bool // the job has continued from a checkpoint
+	early   *client.EarlyDownload // may be nil
+	resumed bool                  // the job has continued from a checkpoint
+}
+
+func (w *watcher) Status(s *parleyv1.JobStatus) {
+	w.early.Notice(s)
+	w.Observer.Status(s)
 }
 
 func (w *watcher) Event(e artifact.Event) {

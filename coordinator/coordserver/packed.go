@@ -10,9 +10,11 @@ package coordserver
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
 	"sync"
 
+	"parley/coordinator"
 	"parley/coordinator/report"
 	"parley/internal/artifact"
 	"parley/internal/net/rpc"
@@ -160,4 +162,23 @@ func (s *Server) ModelFiles(id param.JobID) (*artifact.Prepared, error) {
 		return nil, param.Errorf(param.NotOwner, "job %s is not running on this coordinator", id)
 	}
 	return packed.prepared()
+}
+
+// EarlyModelFiles is ModelFiles for a client that copies them while the job trains. It returns nil in other phases,
+// and unless packAheadLocked prepares them anyway: they are then too small to matter, or not those of the final model.
+func (s *Server) EarlyModelFiles(id param.JobID) (files *artifact.Prepared, err error) {
+	var packed *packedManifests
+	s.mu.Lock()
+	if r := s.jobs.byID[id]; r != nil && !r.over && r.machine.Phase() == coordinator.Training && !r.job.IsStream() {
+		if p := r.machine.Plan(); p != nil && p.Train.HasLargeTransform() && !p.Job.Data.Refits() {
+			packed = r.packedForTraining()
+		}
+	}
+	s.mu.Unlock()
+	if packed == nil {
+		return nil, nil
+	}
+	// catch returns a panic as an error, so that it does not end the coordinator.
+	panicked := s.catch(id, func() { files, err = packed.prepared() })
+	return files, cmp.Or(panicked, err)
 }

@@ -2,6 +2,8 @@ package artifact
 
 import (
 	"maps"
+	"runtime"
+	"slices"
 
 	"parley/internal/job/kind"
 	"parley/internal/storage/scratch"
@@ -51,6 +53,20 @@ func Prepare(files map[string][]byte, k *kind.Kind, columns int64, owner any) (*
 func (p *Prepared) For(m *Model) map[string][]byte {
 	m.prepared = p
 	return maps.Clone(p.files)
+}
+
+// Files yields the names and contents of the files, in the order of the names. A content is valid until the next one,
+// and must not be changed. p may be nil.
+func (p *Prepared) Files(yield func(name string, text []byte) bool) {
+	if p == nil {
+		return
+	}
+	defer runtime.KeepAlive(p) // the contents may be mapped files
+	for _, name := range slices.Sorted(maps.Keys(p.files)) {
+		if !yield(name, p.files[name]) {
+			return
+		}
+	}
 }
 
 // hashOf returns the SHA-256 of a further file, which may have been added or replaced since For. p may be nil.

@@ -16,6 +16,13 @@ import (
 // Receive stores a copy of a model in output/model. fill calls create for each file of the original, and writes its
 // content. The copy is verified before it is put in place, and as with Save, an error leaves nothing behind.
 func Receive(output string, force bool, fill func(create func(name string) (io.WriteCloser, error)) error) (*Model, error) {
+	return (*EarlyFiles)(nil).Receive(output, force, fill)
+}
+
+// Receive is the function Receive, except that fill may leave out the files that e has with the same content. They are
+// moved into the model, so e cannot be used again, not even after an error.
+func (e *EarlyFiles) Receive(output string, force bool,
+	fill func(create func(name string) (io.WriteCloser, error)) error) (*Model, error) {
 	var model *Model
 	err := writeAtomically(output, force, func(dir string) error {
 		// Files are hashed as they arrive, which overlaps with their transfer, and are read again only if the hash is
@@ -31,8 +38,12 @@ func Receive(output string, force bool, fill func(create func(name string) (io.W
 		if err != nil {
 			return err
 		}
+		received := hexSums(sums)
+		if err := e.complete(dir, received); err != nil {
+			return err
+		}
 		model, err = verify(dir, func(m *Model, name string) bool {
-			return sums[name] != nil && hex.EncodeToString(sums[name].Sum(nil)) == m.Files[name]
+			return received[name] != "" && received[name] == m.Files[name]
 		})
 		if err != nil {
 			return err
@@ -44,6 +55,15 @@ func Receive(output string, force bool, fill func(create func(name string) (io.W
 	}
 	model.dir = filepath.Join(output, ModelDir)
 	return model, nil
+}
+
+// hexSums returns the results of some hashes in hexadecimal.
+func hexSums(sums map[string]hash.Hash) map[string]string {
+	results := map[string]string{}
+	for name, sum := range sums {
+		results[name] = hex.EncodeToString(sum.Sum(nil))
+	}
+	return results
 }
 
 // Link atomically puts the model that Save has written to the output from into output/model too, by hard links to its

@@ -126,3 +126,24 @@ func TestFailedReceiveLeavesNothing(t *testing.T) {
 		}
 	}
 }
+
+// TestEarlyFiles: a file that has arrived early stands in only for one with the same content.
+func TestEarlyFiles(t *testing.T) {
+	source, other := mustSave(t, t.TempDir(), 0.25, false).Dir(), mustSave(t, t.TempDir(), 0.5, false).Dir()
+	for from, valid := range map[string]bool{source: true, other: false} {
+		output := t.TempDir()
+		early, err := ReceiveEarly(output, copyFrom(from, 1<<20, ParamsFile))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = early.Receive(output, false, copyFrom(source, 1<<20, ModelFile))
+		early.Discard()
+		want := map[string]string{}
+		if valid {
+			want = tree(t, filepath.Dir(source))
+		}
+		if diff := cmp.Diff(want, tree(t, output)); diff != "" || (err == nil) != valid {
+			t.Errorf("error %v; files (-want +got):\n%s", err, diff)
+		}
+	}
+}

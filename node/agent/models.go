@@ -145,7 +145,7 @@ func (m *ModelService) EvictedTo(id string) string {
 const fetchPiece = 1 << 20
 
 // Fetch streams the files of a job's model; model.json comes last, so that a
-// copy that has it is whole.
+// copy that has it is whole. It leaves out the files that the client holds with the same content.
 func (m *ModelService) Fetch(r *parleyv1.FetchRequest, stream grpc.ServerStreamingServer[parleyv1.FetchReply]) error {
 	id := r.GetJob()
 	dir, err := m.Of(id)
@@ -161,8 +161,23 @@ func (m *ModelService) Fetch(r *parleyv1.FetchRequest, stream grpc.ServerStreami
 		return param.Errorf(param.NotOwner, "the model of job %s is not on this node: %w", id, err)
 	}
 	for _, name := range model.FileNames() {
+		if held := r.GetHeld()[name]; held != "" && held == model.Files[name] {
+			continue
+		}
 		if err := sendFile(stream, filepath.Join(model.Dir(), name)); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// SendPrepared responds to an early FetchRequest with some files, which may be nil.
+func SendPrepared(files *artifact.Prepared, stream grpc.ServerStreamingServer[parleyv1.FetchReply]) error {
+	for name, text := range files.Files {
+		for piece := range slices.Chunk(text, fetchPiece) {
+			if err := stream.Send(&parleyv1.FetchReply{Name: name, Data: piece, Size: int64(len(text))}); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

@@ -1,14 +1,22 @@
 package agent
 
 import (
+	"crypto/sha256"
+	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"parley/internal/artifact"
+	"parley/internal/job/kind"
 	"parley/internal/param"
+	"parley/internal/process/panics"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -29,5 +37,41 @@ func TestDeliveredModelsGiveWayOldestFirst(t *testing.T) {
 	}
 	if err := m.Fetch(&parleyv1.FetchRequest{Job: "b-older"}, nil); err == nil || !strings.Contains(err.Error(), "runs/b-older") {
 		t.Errorf("fetching an evicted model: %v", err)
+	}
+}
+
+// sentFiles collects the files of a Fetch.
+type sentFiles struct {
+	grpc.ServerStream
+	texts map[string]string
+}
+
+func (s *sentFiles) Send(m *parleyv1.FetchReply) error {
+	s.texts[m.GetName()] += string(m.GetData())
+	return nil
+}
+
+// TestFetchLeavesOutHeldFiles: a file that was sent early is sent again only if it has changed.
+func TestFetchLeavesOutHeldFiles(t *testing.T) {
+	m := &ModelService{dir: t.TempDir()}
+	files := map[string][]byte{artifact.BaselineFile: make([]byte, fetchPiece+1), artifact.VocabularyFile: []byte("a\n")}
+	model := &artifact.Model{Kind: "linear", Job: []byte("{}"), Columns: 1, Tensors: []artifact.Tensor{
+		{Name: "bias", DType: artifact.Float32, Shape: []int64{1}},
+		{Name: "weights", DType: artifact.Float32, Shape: []int64{1}}}}
+	fill := func(w *artifact.Writer) error { return w.Float32([]float32{1, 2}) }
+	panics.Must(artifact.Save(filepath.Join(m.dir, "j"), model, files, fill, false))
+
+	files[artifact.VocabularyFile] = []byte("b\n")
+	early := &sentFiles{texts: map[string]string{}}
+	panics.Must(0, SendPrepared(panics.Must(artifact.Prepare(files, kind.Of("linear"), 1, nil)), early))
+	request := &parleyv1.FetchRequest{Job: "j", Held: map[string]string{}}
+	for name, text := range early.texts {
+		request.Held[name] = fmt.Sprintf("%x", sha256.Sum256([]byte(text)))
+	}
+	late := &sentFiles{texts: map[string]string{}}
+	panics.Must(0, m.Fetch(request, late))
+	want := []string{artifact.ModelFile, artifact.ParamsFile, artifact.VocabularyFile}
+	if got := slices.Sorted(maps.Keys(late.texts)); !slices.Equal(got, want) {
+		t.Errorf("the files %q were sent, want %q", got, want)
 	}
 }

@@ -22,6 +22,19 @@ const directFetchTimeout = 10 * time.Second
 // Fetch copies the model of a job into output/model from the node that keeps it. An empty node means the coordinator,
 // which is retried for restartTimeout.
 func (c *Client) Fetch(ctx context.Context, id, node, output string, force bool) (*artifact.Model, error) {
+	return c.fetchRest(ctx, id, node, output, force, nil)
+}
+
+// fetchRest is Fetch for a model of which some files may have arrived early. It discards those.
+func (c *Client) fetchRest(ctx context.Context, id, node, output string, force bool,
+	early *artifact.EarlyFiles) (*artifact.Model, error) {
+	if early != nil {
+		m, err := c.fetch(ctx, id, cmp.Or(node, c.coordinator), output, force, early)
+		early.Discard()
+		if err == nil { // an error may be due to the early files, so it is reported only if it recurs without them
+			return m, nil
+		}
+	}
 	if c.Kept != nil {
 		dir, err := c.Kept(cmp.Or(node, c.coordinator), id)
 		if err != nil {
@@ -33,7 +46,7 @@ func (c *Client) Fetch(ctx context.Context, id, node, output string, force bool)
 		}
 	}
 	for began := time.Now(); ; c.reconnect(ctx) {
-		m, err := c.fetch(ctx, id, cmp.Or(node, c.coordinator), output, force)
+		m, err := c.fetch(ctx, id, cmp.Or(node, c.coordinator), output, force, nil)
 		patient := c.offline() || node == "" && time.Since(began) < restartTimeout
 		if param.KindOf(err) != param.Retryable || !patient {
 			return m, err
@@ -45,11 +58,13 @@ func (c *Client) Fetch(ctx context.Context, id, node, output string, force bool)
 }
 
 // fetch asks the node directly, or the coordinator to relay where that node cannot be
-// reached from here.
-func (c *Client) fetch(ctx context.Context, id, node, output string, force bool) (*artifact.Model, error) {
+// reached from here. early may be nil.
+func (c *Client) fetch(ctx context.Context, id, node, output string, force bool,
+	early *artifact.EarlyFiles) (*artifact.Model, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	recv, closeConn, err := c.open(ctx, node, &parleyv1.FetchRequest{Job: id, Pass: c.pass}, directFetchTimeout)
+	request := &parleyv1.FetchRequest{Job: id, Pass: c.pass, Held: early.Hashes()}
+	recv, closeConn, err := c.open(ctx, node, request, directFetchTimeout)
 	if param.KindOf(err) == param.Retryable && node != c.coordinator && ctx.Err() == nil {
 		direct := err
 		if recv, closeConn, err = c.open(ctx, c.coordinator, &parleyv1.FetchRequest{Job: id, From: node, Pass: c.pass}, 0); err != nil {
@@ -60,7 +75,7 @@ func (c *Client) fetch(ctx context.Context, id, node, output string, force bool)
 		return nil, err
 	}
 	defer closeConn()
-	return artifact.Receive(output, force, func(create func(string) (io.WriteCloser, error)) error {
+	return early.Receive(output, force, func(create func(string) (io.WriteCloser, error)) error {
 		return receive(recv, create)
 	})
 }

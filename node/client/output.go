@@ -27,6 +27,7 @@ type Output struct {
 	Dir    string // local
 	url    string // empty for a directory
 	remote *source.Remote
+	early  *EarlyDownload // of the job whose results are awaited; may be nil
 
 	// These are set only by OpenVersions. Dir then only collects the results, and root is the output itself.
 	Versions *versions.Output
@@ -219,7 +220,7 @@ func (c *Client) save(to *Output, id, node string, report *artifact.Report, forc
 	if report.Stream != nil && report.Publication.Rejected() {
 		return c.saveRejected(ctx, to, id, node, report)
 	}
-	model, err := c.fetchVerified(ctx, id, node, to.Dir, report, force || to.Versions != nil)
+	model, err := c.fetchVerified(ctx, id, node, to, report, force || to.Versions != nil)
 	if err != nil {
 		return err
 	}
@@ -233,10 +234,11 @@ func (c *Client) save(to *Output, id, node string, report *artifact.Report, forc
 	return to.upload(ctx)
 }
 
-// fetchVerified copies the model of a job into dir/model, and checks that it is the one of the report.
-func (c *Client) fetchVerified(ctx context.Context, id, node, dir string, report *artifact.Report, force bool) (model *artifact.Model, err error) {
-	err = diskspace.Retry(dir, func() (err error) {
-		model, err = c.Fetch(ctx, id, node, dir, force)
+// fetchVerified copies the model of a job into to.Dir/model, and checks that it is the one of the report.
+func (c *Client) fetchVerified(ctx context.Context, id, node string, to *Output, report *artifact.Report,
+	force bool) (model *artifact.Model, err error) {
+	err = diskspace.Retry(to.Dir, func() (err error) {
+		model, err = c.fetchRest(ctx, id, node, to.Dir, force, to.early.take())
 		return err
 	})
 	if err == nil && model.SHA256() != report.ModelSHA256 {

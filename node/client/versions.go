@@ -88,7 +88,7 @@ func (c *Client) saveRejected(ctx context.Context, to *Output, id, node string, 
 		return err
 	}
 	defer os.RemoveAll(dir)
-	model, err := c.fetchVerified(ctx, id, node, dir, report, false)
+	model, err := c.fetchVerified(ctx, id, node, &Output{Dir: dir}, report, false)
 	if err != nil {
 		return err
 	}

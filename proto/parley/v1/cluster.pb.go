@@ -2409,8 +2409,13 @@ type FetchRequest struct {
 	Job   string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	// bind address of the node that keeps the model; another node relays from there, and
 	// an empty one stands for the node that is asked.
-	From          string `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`
-	Pass          string `protobuf:"bytes,3,opt,name=pass,proto3" json:"pass,omitempty"` // of the job: opens its model to nodes that may not see all models
+	From string `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`
+	Pass string `protobuf:"bytes,3,opt,name=pass,proto3" json:"pass,omitempty"` // of the job: opens its model to nodes that may not see all models
+	// Asks the coordinator for those files of a running job's model that training does not change. It sends none if they
+	// are small, or not final yet.
+	Early bool `protobuf:"varint,4,opt,name=early,proto3" json:"early,omitempty"`
+	// The SHA-256 of files that the client has, by name. The node may leave out those that the model has too.
+	Held          map[string]string `protobuf:"bytes,5,rep,name=held,proto3" json:"held,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2464,6 +2469,20 @@ func (x *FetchRequest) GetPass() string {
 		return x.Pass
 	}
 	return ""
+}
+
+func (x *FetchRequest) GetEarly() bool {
+	if x != nil {
+		return x.Early
+	}
+	return false
+}
+
+func (x *FetchRequest) GetHeld() map[string]string {
+	if x != nil {
+		return x.Held
+	}
+	return nil
 }
 
 // FetchReply is a piece of a file; a new name begins the next file.
@@ -3319,11 +3338,16 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1d\n" +
 	"\n" +
 	"missing_ok\x18\x02 \x01(\bR\tmissingOk\"\r\n" +
-	"\vRemoveReply\"H\n" +
+	"\vRemoveReply\"\xce\x01\n" +
 	"\fFetchRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x12\n" +
-	"\x04pass\x18\x03 \x01(\tR\x04pass\"H\n" +
+	"\x04pass\x18\x03 \x01(\tR\x04pass\x12\x14\n" +
+	"\x05early\x18\x04 \x01(\bR\x05early\x125\n" +
+	"\x04held\x18\x05 \x03(\v2!.parley.v1.FetchRequest.HeldEntryR\x04held\x1a7\n" +
+	"\tHeldEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"H\n" +
 	"\n" +
 	"FetchReply\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
@@ -3395,7 +3419,7 @@ func file_parley_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_parley_v1_cluster_proto_rawDescData
 }
 
-var file_parley_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
+var file_parley_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
 var file_parley_v1_cluster_proto_goTypes = []any{
 	(*EchoRequest)(nil),         // 0: parley.v1.EchoRequest
 	(*EchoReply)(nil),           // 1: parley.v1.EchoReply
@@ -3443,22 +3467,23 @@ var file_parley_v1_cluster_proto_goTypes = []any{
 	(*AttendReply)(nil),         // 43: parley.v1.AttendReply
 	nil,                         // 44: parley.v1.MemberStatus.JobMemoryEntry
 	nil,                         // 45: parley.v1.MemberStatus.JobDiskEntry
-	(*Claim)(nil),               // 46: parley.v1.Claim
-	(*Fault)(nil),               // 47: parley.v1.Fault
-	(*Resources)(nil),           // 48: parley.v1.Resources
-	(*Spent)(nil),               // 49: parley.v1.Spent
+	nil,                         // 46: parley.v1.FetchRequest.HeldEntry
+	(*Claim)(nil),               // 47: parley.v1.Claim
+	(*Fault)(nil),               // 48: parley.v1.Fault
+	(*Resources)(nil),           // 49: parley.v1.Resources
+	(*Spent)(nil),               // 50: parley.v1.Spent
 }
 var file_parley_v1_cluster_proto_depIdxs = []int32{
 	4,  // 0: parley.v1.DescribeReply.members:type_name -> parley.v1.Member
-	46, // 1: parley.v1.SubmitRequest.claim:type_name -> parley.v1.Claim
+	47, // 1: parley.v1.SubmitRequest.claim:type_name -> parley.v1.Claim
 	19, // 2: parley.v1.WatchReply.status:type_name -> parley.v1.JobStatus
 	14, // 3: parley.v1.WatchReply.outcome:type_name -> parley.v1.Outcome
-	47, // 4: parley.v1.Outcome.fault:type_name -> parley.v1.Fault
+	48, // 4: parley.v1.Outcome.fault:type_name -> parley.v1.Fault
 	17, // 5: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
 	19, // 6: parley.v1.StatusReply.jobs:type_name -> parley.v1.JobStatus
 	17, // 7: parley.v1.StatusReply.lost:type_name -> parley.v1.MemberStatus
 	39, // 8: parley.v1.StatusReply.coordinators:type_name -> parley.v1.CoordinatorStatus
-	48, // 9: parley.v1.MemberStatus.resources:type_name -> parley.v1.Resources
+	49, // 9: parley.v1.MemberStatus.resources:type_name -> parley.v1.Resources
 	44, // 10: parley.v1.MemberStatus.job_memory:type_name -> parley.v1.MemberStatus.JobMemoryEntry
 	45, // 11: parley.v1.MemberStatus.job_disk:type_name -> parley.v1.MemberStatus.JobDiskEntry
 	18, // 12: parley.v1.MemberStatus.unreachable:type_name -> parley.v1.BrokenLink
@@ -3467,49 +3492,50 @@ var file_parley_v1_cluster_proto_depIdxs = []int32{
 	20, // 15: parley.v1.JobStatus.activity:type_name -> parley.v1.Activity
 	21, // 16: parley.v1.JobStatus.validation:type_name -> parley.v1.JobScore
 	23, // 17: parley.v1.Timing.workers:type_name -> parley.v1.WorkerTiming
-	49, // 18: parley.v1.WorkerTiming.spent:type_name -> parley.v1.Spent
-	39, // 19: parley.v1.CoordinatorsReply.members:type_name -> parley.v1.CoordinatorStatus
-	2,  // 20: parley.v1.Cluster.Describe:input_type -> parley.v1.DescribeRequest
-	0,  // 21: parley.v1.Cluster.Echo:input_type -> parley.v1.EchoRequest
-	10, // 22: parley.v1.Jobs.Submit:input_type -> parley.v1.SubmitRequest
-	12, // 23: parley.v1.Jobs.Watch:input_type -> parley.v1.WatchRequest
-	15, // 24: parley.v1.Jobs.Status:input_type -> parley.v1.StatusRequest
-	24, // 25: parley.v1.Jobs.Stop:input_type -> parley.v1.StopRequest
-	26, // 26: parley.v1.Jobs.Scale:input_type -> parley.v1.ScaleRequest
-	28, // 27: parley.v1.Jobs.Remove:input_type -> parley.v1.RemoveRequest
-	7,  // 28: parley.v1.Jobs.Copying:input_type -> parley.v1.CopyingRequest
-	9,  // 29: parley.v1.Jobs.Backup:input_type -> parley.v1.BackupRequest
-	5,  // 30: parley.v1.Jobs.UploadsInUse:input_type -> parley.v1.UploadsInUseRequest
-	30, // 31: parley.v1.Models.Fetch:input_type -> parley.v1.FetchRequest
-	32, // 32: parley.v1.Council.Step:input_type -> parley.v1.StepRequest
-	34, // 33: parley.v1.Council.Copy:input_type -> parley.v1.CopyRequest
-	35, // 34: parley.v1.Council.Keep:input_type -> parley.v1.KeepRequest
-	37, // 35: parley.v1.Council.Coordinators:input_type -> parley.v1.CoordinatorsRequest
-	40, // 36: parley.v1.Council.Dismiss:input_type -> parley.v1.DismissRequest
-	42, // 37: parley.v1.Ranks.Attend:input_type -> parley.v1.AttendRequest
-	3,  // 38: parley.v1.Cluster.Describe:output_type -> parley.v1.DescribeReply
-	1,  // 39: parley.v1.Cluster.Echo:output_type -> parley.v1.EchoReply
-	11, // 40: parley.v1.Jobs.Submit:output_type -> parley.v1.SubmitReply
-	13, // 41: parley.v1.Jobs.Watch:output_type -> parley.v1.WatchReply
-	16, // 42: parley.v1.Jobs.Status:output_type -> parley.v1.StatusReply
-	25, // 43: parley.v1.Jobs.Stop:output_type -> parley.v1.StopReply
-	27, // 44: parley.v1.Jobs.Scale:output_type -> parley.v1.ScaleReply
-	29, // 45: parley.v1.Jobs.Remove:output_type -> parley.v1.RemoveReply
-	8,  // 46: parley.v1.Jobs.Copying:output_type -> parley.v1.CopyingReply
-	31, // 47: parley.v1.Jobs.Backup:output_type -> parley.v1.FetchReply
-	6,  // 48: parley.v1.Jobs.UploadsInUse:output_type -> parley.v1.UploadsInUseReply
-	31, // 49: parley.v1.Models.Fetch:output_type -> parley.v1.FetchReply
-	33, // 50: parley.v1.Council.Step:output_type -> parley.v1.StepReply
-	31, // 51: parley.v1.Council.Copy:output_type -> parley.v1.FetchReply
-	36, // 52: parley.v1.Council.Keep:output_type -> parley.v1.KeepReply
-	38, // 53: parley.v1.Council.Coordinators:output_type -> parley.v1.CoordinatorsReply
-	41, // 54: parley.v1.Council.Dismiss:output_type -> parley.v1.DismissReply
-	43, // 55: parley.v1.Ranks.Attend:output_type -> parley.v1.AttendReply
-	38, // [38:56] is the sub-list for method output_type
-	20, // [20:38] is the sub-list for method input_type
-	20, // [20:20] is the sub-list for extension type_name
-	20, // [20:20] is the sub-list for extension extendee
-	0,  // [0:20] is the sub-list for field type_name
+	50, // 18: parley.v1.WorkerTiming.spent:type_name -> parley.v1.Spent
+	46, // 19: parley.v1.FetchRequest.held:type_name -> parley.v1.FetchRequest.HeldEntry
+	39, // 20: parley.v1.CoordinatorsReply.members:type_name -> parley.v1.CoordinatorStatus
+	2,  // 21: parley.v1.Cluster.Describe:input_type -> parley.v1.DescribeRequest
+	0,  // 22: parley.v1.Cluster.Echo:input_type -> parley.v1.EchoRequest
+	10, // 23: parley.v1.Jobs.Submit:input_type -> parley.v1.SubmitRequest
+	12, // 24: parley.v1.Jobs.Watch:input_type -> parley.v1.WatchRequest
+	15, // 25: parley.v1.Jobs.Status:input_type -> parley.v1.StatusRequest
+	24, // 26: parley.v1.Jobs.Stop:input_type -> parley.v1.StopRequest
+	26, // 27: parley.v1.Jobs.Scale:input_type -> parley.v1.ScaleRequest
+	28, // 28: parley.v1.Jobs.Remove:input_type -> parley.v1.RemoveRequest
+	7,  // 29: parley.v1.Jobs.Copying:input_type -> parley.v1.CopyingRequest
+	9,  // 30: parley.v1.Jobs.Backup:input_type -> parley.v1.BackupRequest
+	5,  // 31: parley.v1.Jobs.UploadsInUse:input_type -> parley.v1.UploadsInUseRequest
+	30, // 32: parley.v1.Models.Fetch:input_type -> parley.v1.FetchRequest
+	32, // 33: parley.v1.Council.Step:input_type -> parley.v1.StepRequest
+	34, // 34: parley.v1.Council.Copy:input_type -> parley.v1.CopyRequest
+	35, // 35: parley.v1.Council.Keep:input_type -> parley.v1.KeepRequest
+	37, // 36: parley.v1.Council.Coordinators:input_type -> parley.v1.CoordinatorsRequest
+	40, // 37: parley.v1.Council.Dismiss:input_type -> parley.v1.DismissRequest
+	42, // 38: parley.v1.Ranks.Attend:input_type -> parley.v1.AttendRequest
+	3,  // 39: parley.v1.Cluster.Describe:output_type -> parley.v1.DescribeReply
+	1,  // 40: parley.v1.Cluster.Echo:output_type -> parley.v1.EchoReply
+	11, // 41: parley.v1.Jobs.Submit:output_type -> parley.v1.SubmitReply
+	13, // 42: parley.v1.Jobs.Watch:output_type -> parley.v1.WatchReply
+	16, // 43: parley.v1.Jobs.Status:output_type -> parley.v1.StatusReply
+	25, // 44: parley.v1.Jobs.Stop:output_type -> parley.v1.StopReply
+	27, // 45: parley.v1.Jobs.Scale:output_type -> parley.v1.ScaleReply
+	29, // 46: parley.v1.Jobs.Remove:output_type -> parley.v1.RemoveReply
+	8,  // 47: parley.v1.Jobs.Copying:output_type -> parley.v1.CopyingReply
+	31, // 48: parley.v1.Jobs.Backup:output_type -> parley.v1.FetchReply
+	6,  // 49: parley.v1.Jobs.UploadsInUse:output_type -> parley.v1.UploadsInUseReply
+	31, // 50: parley.v1.Models.Fetch:output_type -> parley.v1.FetchReply
+	33, // 51: parley.v1.Council.Step:output_type -> parley.v1.StepReply
+	31, // 52: parley.v1.Council.Copy:output_type -> parley.v1.FetchReply
+	36, // 53: parley.v1.Council.Keep:output_type -> parley.v1.KeepReply
+	38, // 54: parley.v1.Council.Coordinators:output_type -> parley.v1.CoordinatorsReply
+	41, // 55: parley.v1.Council.Dismiss:output_type -> parley.v1.DismissReply
+	43, // 56: parley.v1.Ranks.Attend:output_type -> parley.v1.AttendReply
+	39, // [39:57] is the sub-list for method output_type
+	21, // [21:39] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_parley_v1_cluster_proto_init() }
@@ -3528,7 +3554,7 @@ func file_parley_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_cluster_proto_rawDesc), len(file_parley_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   46,
+			NumMessages:   47,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

@@ -1,0 +1,121 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"google.golang.org/grpc"
+
+	"parley/internal/artifact"
+	"parley/internal/net/rpc"
+	"parley/internal/param"
+	"parley/internal/process/panics"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// modelKeeper is a coordinator with a saved model, which has a baseline.
+type modelKeeper struct {
+	publishedPortNode
+	model       *artifact.Model
+	early       []string // the baselines for successive early requests; "" stands for an error
+	ignoresHeld bool     // as earlier releases do
+	sentLate    bool     // the baseline was sent with the rest of the model
+}
+
+func (k *modelKeeper) Fetch(q *parleyv1.FetchRequest, s grpc.ServerStreamingServer[parleyv1.FetchReply]) error {
+	if q.GetEarly() {
+		text := k.early[0]
+		k.early = k.early[1:]
+		if text == "" {
+			return param.Errorf(param.NotOwner, "not yet")
+		}
+		return s.Send(&parleyv1.FetchReply{Name: artifact.BaselineFile, Data: []byte(text)})
+	}
+	for _, name := range k.model.FileNames() {
+		if held := q.GetHeld()[name]; held != "" && held == k.model.Files[name] && !k.ignoresHeld {
+			continue
+		}
+		k.sentLate = k.sentLate || name == artifact.BaselineFile
+		text := panics.Must(os.ReadFile(filepath.Join(k.model.Dir(), name)))
+		if err := s.Send(&parleyv1.FetchReply{Name: name, Data: text}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// serve returns a client of k.
+func (k *modelKeeper) serve(t *testing.T) *Client {
+	network := rpc.NewInProcess()
+	register := func(r grpc.ServiceRegistrar) {
+		parleyv1.RegisterClusterServer(r, k)
+		parleyv1.RegisterModelsServer(r, k)
+	}
+	server := rpc.NewServer(rpc.ServerConfig{Listener: panics.Must(network.Listen("c:1")),
+		Services: []func(grpc.ServiceRegistrar){register}})
+	done := make(chan error, 1)
+	go func() { done <- server.Run(context.Background()) }()
+	cl := connect(t, network)
+	t.Cleanup(func() {
+		cl.Close()
+		server.Kill()
+		<-done
+	})
+	return cl
+}
+
+// TestEarlyDownload: whatever has arrived early, the output gets the whole model and nothing else, and no file that is
+// still good travels twice.
+func TestEarlyDownload(t *testing.T) {
+	const baseline = `{"final":true}`
+	model := &artifact.Model{Kind: "linear", Job: json.RawMessage("{}"), Columns: 1, Tensors: []artifact.Tensor{
+		{Name: "bias", DType: artifact.Float32, Shape: []int64{1}},
+		{Name: "weights", DType: artifact.Float32, Shape: []int64{1}}}}
+	fill := func(w *artifact.Writer) error { return w.Float32([]float32{1, 2}) }
+	files := map[string][]byte{artifact.BaselineFile: []byte(baseline)}
+	model = panics.Must(artifact.Save(t.TempDir(), model, files, fill, false))
+	for name, c := range map[string]struct {
+		early                           []string
+		ignoresHeld, deleted, jobFailed bool
+		wantLate                        bool
+	}{
+		"final":             {early: []string{baseline}},
+		"at the second try": {early: []string{"", baseline}},
+		"never":             {early: []string{"", "", ""}, wantLate: true},
+		"changed since":     {early: []string{"{}"}, wantLate: true},
+		"earlier release":   {early: []string{baseline}, ignoresHeld: true, wantLate: true},
+		"deleted":           {early: []string{baseline}, deleted: true, wantLate: true},
+		"failed job":        {early: []string{baseline}, jobFailed: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			keeper := &modelKeeper{model: model, early: c.early, ignoresHeld: c.ignoresHeld}
+			cl, to := keeper.serve(t), &Output{Dir: t.TempDir()}
+			d := cl.DownloadEarly(to, "j")
+			for _, phase := range slices.Repeat([]string{"fitting", "training", "training"}, 3) {
+				d.Notice(&parleyv1.JobStatus{Phase: phase})
+				d.running.Wait()
+			}
+			if c.deleted {
+				os.RemoveAll(to.Dir)
+			}
+			var want []string
+			if !c.jobFailed {
+				report := &artifact.Report{ModelSHA256: model.SHA256()}
+				panics.Must(cl.fetchVerified(t.Context(), "j", "", to, report, false))
+				panics.Must(artifact.Verify(to.Dir))
+				want = []string{filepath.Join(to.Dir, artifact.ModelDir)}
+			}
+			d.Close()
+			if got, _ := filepath.Glob(filepath.Join(to.Dir, "*")); !slices.Equal(got, want) {
+				t.Errorf("the output has %q, want %q", got, want)
+			}
+			if keeper.sentLate != c.wantLate || len(keeper.early) > 0 {
+				t.Errorf("sent with the model: %t; %d early requests are missing", keeper.sentLate, len(keeper.early))
+			}
+		})
+	}
+}
