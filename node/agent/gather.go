@@ -29,7 +29,7 @@ type parameterWriter struct {
 	ranges   int
 	layout   *kind.Layout
 	tail     []float32               // the parameters after those of the columns, such as the bias
-	all      []float32               // all columns' parameters, if they were made from a linear model; else nil
+	all      []float32               // all columns' parameters, if they were made from a linear model or are few; else nil
 	embedder columnEmbedder          // converts the columns of a linear model while they are read; else nil
 	finisher trainer.Finisher        // nil for most kinds
 	finish   func(uint32, []float32) // the conversion that finisher has returned, or nil
@@ -88,6 +88,10 @@ func (g *parameterWriter) beginFinish(ctx context.Context) (err error) {
 	return err
 }
 
+// maxKeptKeys is the size of the largest model that is kept in memory after a pass over its columns, which spares
+// reading it from the servers again. That is 16 MiB, which even a small coordinator has to spare.
+const maxKeptKeys = 1 << 22
+
 // prepare goes over the columns once if the penalty or the conversion needs them, and converts
 // what is in memory.
 func (g *parameterWriter) prepare(ctx context.Context) error {
@@ -96,7 +100,14 @@ func (g *parameterWriter) prepare(ctx context.Context) error {
 		g.conversion = g.scaling.ToRaw()
 	}
 	if penalized || g.conversion != nil && len(g.conversion.Needs()) > 0 {
+		var kept []float32
+		if g.all == nil && g.layout.Keys() <= maxKeptKeys {
+			kept = make([]float32, 0, g.layout.TailKey())
+		}
 		err := g.columns(ctx, func(first uint32, columns []float32) error {
+			if kept != nil {
+				kept = append(kept, columns...)
+			}
 			if penalized {
 				g.norm.Add(g.factored(first, columns))
 			}
@@ -107,6 +118,9 @@ func (g *parameterWriter) prepare(ctx context.Context) error {
 		})
 		if err != nil {
 			return err
+		}
+		if kept != nil {
+			g.all = kept
 		}
 	}
 	g.finishTail()

@@ -73,3 +73,43 @@ func TestLinearModelAsFM(t *testing.T) {
 		t.Errorf("the parameters differ, or the norms %v and %v; error %v", g.norm, norm, err)
 	}
 }
+
+// countedRange is a fixedRange that can be read any number of times.
+type countedRange struct {
+	fixedRange
+	reads int
+}
+
+func (r *countedRange) NewStream(context.Context, *grpc.StreamDesc, string, ...grpc.CallOption) (grpc.ClientStream, error) {
+	r.reads++
+	return &fixedRange{weights: slices.Clone(r.weights)}, nil
+}
+
+// TestSmallModelIsReadOnce: the pass for the penalty keeps the columns for writing them.
+func TestSmallModelIsReadOnce(t *testing.T) {
+	const columns = 50_000
+	j, err := job.Parse("/job.yaml", []byte("{data: {train: a.svm}, model: logistic, optimizer: adagrad, "+
+		"run: {workers: 1, batch: 1, epochs: 1}, output: out}"), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := &countedRange{fixedRange: fixedRange{weights: make([]float32, columns+1)}}
+	for i := range server.weights {
+		server.weights[i] = float32(i)
+	}
+	dial := func(string) (grpc.ClientConnInterface, error) { return server, nil }
+	train := &plan.Manifest{Rows: 9, Columns: columns, Shards: plan.Shards{{Rows: 9}}}
+	g := &parameterWriter{job: j, l2: 1, ranges: 1, layout: plan.New(j, train).Layout, tail: server.weights[columns:],
+		client: psclient.New(psclient.Config{Servers: []string{"s"}, Dial: dial})}
+	if err := g.prepare(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	var got []float32
+	err = g.columns(t.Context(), func(_ uint32, some []float32) error {
+		got = append(got, some...)
+		return nil
+	})
+	if err != nil || server.reads != 1 || !slices.Equal(got, server.weights[:columns]) {
+		t.Errorf("the columns differ, or were read %d times; error %v", server.reads, err)
+	}
+}
