@@ -22,7 +22,6 @@ import (
 	"parley/internal/net/dial"
 	"parley/internal/net/rpc"
 	"parley/internal/process/garbage"
-	"parley/internal/process/memory"
 	"parley/internal/report/display"
 	"parley/internal/storage/scratch"
 	"parley/node"
@@ -183,9 +182,7 @@ func runAgent(ctx context.Context, o agentOptions, bindGiven bool) error {
 		return err
 	}
 	defer release()
-	if slices.Contains(o.roles, "trainer") {
-		garbage.Allow(garbage.ForTrainers(memory.Limit()))
-	} else {
+	if !slices.Contains(o.roles, "trainer") {
 		garbage.Allow(garbage.ForServers)
 	}
 	secrets := o.secretFiles()

@@ -21,10 +21,6 @@ const (
 	minGCPercent = 10        // minimum GOGC
 )
 
-// ForTrainers returns the bytes of garbage for a trainer's node that may use limit bytes. Its messages and dictionaries
-// leave more garbage than one process does, and it can spare a sixteenth of its memory.
-func ForTrainers(limit int64) int64 { return max(byDefault, min(limit/16, 4*byDefault)) }
-
 var maxGarbage atomic.Int64 // 0 for byDefault
 
 // Allow sets the bytes of garbage until restore is called. It has an effect only in a process that has called Tune.
@@ -70,7 +66,7 @@ func setTarget() {
 // 100.
 //
 // More than byDefault is meant for large jobs, so it applies only up to twice the live heap. Otherwise garbage would be
-// most of the memory of a node with a small job.
+// most of the memory of a process with a small job.
 func garbagePercent(garbage, live, pointers int64) int {
 	const least = 4 << 20 // Go's minimum heap size
 	live = max(least, live)

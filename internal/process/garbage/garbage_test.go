@@ -20,10 +20,10 @@ func TestGarbagePercent(t *testing.T) {
 	}
 }
 
-// TestLargeAllowance: a trainer with a small job leaves no more garbage than the default.
+// TestLargeAllowance: small trials leave no more garbage than the default.
 func TestLargeAllowance(t *testing.T) {
 	const mb = 1 << 20
-	allowed := ForTrainers(64 << 30)
+	const allowed = ForTrials
 	for live, want := range map[int64]int64{8 * mb: byDefault, 32 * mb: 64 * mb, 256 * mb: allowed} {
 		if got := live * int64(garbagePercent(allowed, live, 0)) / 100; got != want {
 			t.Errorf("a heap of %d MB may leave %d MB of garbage, want %d", live/mb, got/mb, want/mb)
