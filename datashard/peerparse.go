@@ -8,6 +8,7 @@ import (
 	"parley/datashard/cachekey"
 	"parley/datashard/shardcache"
 	"parley/datashard/shuffle"
+	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/process/panics"
 	"parley/internal/rows/batch"
@@ -17,7 +18,8 @@ import (
 // of raw ones. It has both the asking and the answering side. There are two uses:
 //
 //   - The sample. One trainer reads it while the others have nothing to do. With large dictionaries, most of its time
-//     would go into extracting features. So the holders do that, and cache the result for training.
+//     would go into extracting features. So the holders do that, and cache the result if training reads
+//     shards.
 //   - The shuffle (package shuffle), in which each trainer wants only some rows of every run of shards.
 //
 // A request names a key, the hash of all that the parsed rows depend on. A holder with another key declines, and the
@@ -92,12 +94,20 @@ func (sc *Scanner) parseForPeer(ctx context.Context, r ExtentRequest, buffer *[]
 	}
 	l.parseSlots <- struct{}{}
 	defer func() { <-l.parseSlots }()
-	rows, err := l.load(ctx, id, new(batch.RowBuffer))
+	rows, err := l.loadForPeer(ctx, id)
 	if err != nil || len(rows.Values)*nonzeroBytes > extentBytes {
 		return nil
 	}
 	*buffer = shardcache.Append((*buffer)[:0], key, uint64(id), rows)
 	return &Extent{Data: *buffer}
+}
+
+// loadForPeer is load for a shard of the sample. It does not cache rows that training will read as coded blocks.
+func (l *Loader) loadForPeer(ctx context.Context, id param.ShardID) (*batch.CSR, error) {
+	if l.shardsPerBlock == 1 && l.ExpectsBlocks() {
+		return l.loadBlock(ctx, int(id), new(batch.RowBuffer), false)
+	}
+	return l.load(ctx, id, new(batch.RowBuffer))
 }
 
 // EachRun is a trainer's part in the shuffle. It calls add concurrently and in any order with each run of consecutive

@@ -25,7 +25,8 @@ type CategoryList struct {
 		sync.Mutex
 		source iter.Seq[[]byte] // nil once the names are loaded, so that it can be freed
 	}
-	merged    *dictionary.Merged // the runs that the names come from, or nil
+	totals    *dictionary.Totals // the sizes of the names, or nil if they must be measured
+	merged    *dictionary.Merged // the runs of a list that has just been fitted, for MarshalParts; else nil
 	reference string             // if not empty, the list has no names, and this dictionary.Reference stands for it in JSON
 }
 
@@ -59,9 +60,17 @@ func parseCategories(text []byte, memory *scratch.Region) *CategoryList {
 	return l
 }
 
-// MergedCategories returns a list that refers to sorted runs.
+// MergedCategories returns a list that refers to the sorted runs of a fit.
 func MergedCategories(list *dictionary.Merged) *CategoryList {
-	l := &CategoryList{n: list.Names, bytes: list.Bytes, ascending: true, merged: list}
+	l := categoriesFromRuns(list)
+	l.merged = list
+	return l
+}
+
+// categoriesFromRuns returns a list that refers to sorted runs only until its names are loaded. The parts with the runs
+// can then be freed.
+func categoriesFromRuns(list *dictionary.Merged) *CategoryList {
+	l := &CategoryList{n: list.Names, bytes: list.Bytes, ascending: true, totals: new(list.Totals)}
 	l.mu.source = list.All
 	return l
 }
@@ -193,8 +202,8 @@ func (l *CategoryList) UnmarshalJSON(data []byte) (err error) {
 // measured returns the names with their sizes.
 func (l *CategoryList) measured() dictionary.Names {
 	names := dictionary.Names{All: l.all}
-	if l.merged != nil {
-		names.Totals = l.merged.Totals
+	if l.totals != nil {
+		names.Totals = *l.totals
 		return names
 	}
 	for name := range l.all {

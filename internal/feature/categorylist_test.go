@@ -7,9 +7,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"weak"
 
 	"parley/internal/parse/cell"
 	"parley/internal/process/panics"
+	"parley/internal/rows/dictionary"
 )
 
 // An index finds what a map of all canonical spellings would, although it has entries for few of them.
@@ -75,4 +77,21 @@ func TestMemoryOfManyCategories(t *testing.T) {
 	if _, err := Decode([]byte(strings.Replace(string(text), "1234567", "1234566", 1))); err == nil {
 		t.Error("a repeated category is accepted")
 	}
+}
+
+// TestLoadedListFreesItsParts: a trainer does not keep both the parts and the list that it has merged from them.
+func TestLoadedListFreesItsParts(t *testing.T) {
+	names := dictionary.ListOf([]string{"b", "a"})
+	run := names.Run([]uint64{0, 1}, []int64{1, 1})
+	part := dictionary.NewPart(run)
+	stored, _ := part.RunAt(0, len(run))
+	list := categoriesFromRuns(&dictionary.Merged{Totals: dictionary.Totals{Names: 2, Bytes: 2, JSONBytes: 6},
+		Runs: []dictionary.StoredRun{stored}})
+	reachable := weak.Make(part)
+	list.list()
+	runtime.GC()
+	if reachable.Value() != nil {
+		t.Error("the part is still reachable")
+	}
+	same(t, string(panics.Must(list.MarshalJSON())), `["a","b"]`)
 }

@@ -99,7 +99,7 @@ func DecodeParts(text []byte, lists *dictionary.Lists) (*Transform, error) {
 		return nil, err
 	}
 	terms, text := cutTerms(text)
-	j, err := decodeTransform(text, terms, buffer.Map(merged, MergedCategories))
+	j, err := decodeTransform(text, terms, buffer.Map(merged, categoriesFromRuns))
 	if err != nil {
 		return nil, err
 	}

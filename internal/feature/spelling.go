@@ -72,26 +72,28 @@ func codeAliases(values *CategoryList, part, parts int) (aliases map[string]stri
 	if values.len()-part > mostCodes*parts {
 		return nil
 	}
-	names := values.Strings()
-	isCode := func(name string) bool {
-		_, digits := cell.Digits([]byte(name), 0, len(name))
-		return digits && name != "" && len(name) <= longestCode
+	names := values.list()
+	isCode := func(name []byte) bool {
+		_, digits := cell.Digits(name, 0, len(name))
+		return digits && len(name) > 0 && len(name) <= longestCode
 	}
 	shortest := longestCode
 	longest := 0
 	padded := false
-	for i := part; i < len(names); i += parts {
-		if name := names[i]; isCode(name) {
+	for i := part; i < names.Len(); i += parts {
+		if name := names.Key(i); isCode(name) {
 			shortest, longest = min(shortest, len(name)), max(longest, len(name))
-			padded = padded || cell.IsPadded([]byte(name))
+			padded = padded || cell.IsPadded(name)
 		}
 	}
 	if padded == (shortest < longest) || longest == 0 {
 		return nil
 	}
-	for i := part; i < len(names); i += parts {
-		switch name := names[i]; {
-		case !isCode(name):
+	for i := part; i < names.Len(); i += parts {
+		if !isCode(names.Key(i)) {
+			continue
+		}
+		switch name := string(names.Key(i)); {
 		case padded && name[0] == '0':
 			aliases = with(aliases, cmp.Or(strings.TrimLeft(name, "0"), "0"), name)
 		case len(name) < longest:

@@ -70,10 +70,26 @@ func (l *DatasetCache) acquire(name string, open func() (*datashard.Scanner, err
 	return d, nil
 }
 
+// transformOf returns a manifest with only the transform of m, and a hash that identifies it.
+func transformOf(m *plan.Manifest) (*plan.Manifest, [sha256.Size]byte) {
+	whole := &plan.Manifest{Transform: m.Transform, Lists: m.Lists, TransformParts: m.TransformParts}
+	return whole, sha256.Sum256(panics.Must(json.Marshal(whole))) // it was parsed as JSON
+}
+
+// decoded returns what decode would for an unpacked manifest, or nil if that needs its parts.
+func (l *DatasetCache) decoded(m *plan.Manifest) *datashard.DecodedTransform {
+	_, digest := transformOf(m)
+	l.last.Lock()
+	defer l.last.Unlock()
+	if digest != l.last.digest {
+		return nil
+	}
+	return l.last.transform.Value()
+}
+
 // decode returns the transform of an unpacked manifest, given its parts. It does not keep the text in m.
 func (l *DatasetCache) decode(m *plan.Manifest, parts []*dictionary.Part) (*datashard.DecodedTransform, error) {
-	whole := &plan.Manifest{Transform: m.Transform, Lists: m.Lists, TransformParts: m.TransformParts}
-	digest := sha256.Sum256(panics.Must(json.Marshal(whole))) // it was parsed as JSON
+	whole, digest := transformOf(m)
 	l.last.Lock()
 	defer l.last.Unlock()
 	if t := l.last.transform.Value(); t != nil && digest == l.last.digest {

@@ -16,9 +16,14 @@ func TestDecodeOnce(t *testing.T) {
 	decode := func(columns int) *datashard.DecodedTransform {
 		text := fmt.Appendf(nil, `{"version":1,"sparse":true,"recipe":{},"columns":%d}`, columns)
 		parts := []*dictionary.Part{dictionary.NewPart(rpc.Compress(text))}
-		decoded, err := cache.decode(&plan.Manifest{TransformParts: parts}, parts)
+		m := &plan.Manifest{TransformParts: parts}
+		before := cache.decoded(m)
+		decoded, err := cache.decode(m, parts)
 		if err != nil {
 			t.Fatal(err)
+		}
+		if before != nil && before != decoded || cache.decoded(m) != decoded {
+			t.Errorf("without the parts, the cache has another transform of %d columns, or none", columns)
 		}
 		return decoded
 	}

@@ -12,10 +12,14 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// decodeTransform fetches the parts that an unpacked manifest names, and returns its transform.
+// decodeTransform returns the transform of an unpacked manifest. It fetches the parts that the manifest names, unless
+// the process has that transform already.
 func (w *jobData) decodeTransform(m *plan.Manifest) (*datashard.DecodedTransform, error) {
 	w.fetching.Lock()
 	defer w.fetching.Unlock()
+	if t := w.agent.config.Library.decoded(m); t != nil {
+		return t, nil
+	}
 	parts, err := w.parts.fetch(w.ctx, m.PartNames(), w.peers.list())
 	if err != nil {
 		return nil, err

@@ -17,6 +17,8 @@ import (
 // but its link would be the bottleneck if every trainer asked it. So each part has one trainer as its relay, which fetches
 // it from the coordinator for all. If a relay fails, the others ask the coordinator themselves.
 //
+// A trainer keeps only the parts that it has from the coordinator. It needs the others just once, to merge its lists.
+//
 // It is safe for concurrent use.
 type partRelay struct {
 	self string // this trainer's address
@@ -25,7 +27,7 @@ type partRelay struct {
 	// start runs a task that may outlast the request that has caused it, but not the job.
 	start func(task func(context.Context))
 
-	held      sync.Map // of *dictionary.Part, by its name
+	held      sync.Map // of *dictionary.Part from the coordinator, by its name
 	downloads sync.Map // of *peerTask, by the name of a part that is being fetched from the coordinator
 }
 
@@ -45,8 +47,11 @@ func (r *partRelay) fetch(ctx context.Context, names []dictionary.PartName, trai
 		i := (own + n) % len(names) // each trainer begins with another relay
 		group.Go(func() (err error) {
 			name, relay := names[i], trainers[i%len(trainers)]
-			if _, skip := failed.Load(relay); !skip && r.find(name) == nil && r.read(ctx, relay, name) != nil {
-				failed.Store(relay, true)
+			if _, skip := failed.Load(relay); !skip && r.find(name) == nil {
+				parts[i], _ = r.read(ctx, relay, name) // after an error the coordinator is asked
+				if parts[i] == nil {
+					failed.Store(relay, true)
+				}
 			}
 			for parts[i] == nil && err == nil {
 				parts[i], err = r.await(ctx, name)
@@ -75,16 +80,20 @@ func (r *partRelay) await(ctx context.Context, name dictionary.PartName) (*dicti
 		r.start(func(ctx context.Context) {
 			defer close(task.done)
 			defer r.downloads.Delete(name)
-			task.err = r.read(ctx, "", name)
+			var part *dictionary.Part
+			part, task.err = r.read(ctx, "", name)
+			if task.err == nil {
+				r.held.Store(name, part)
+			}
 		})
 	}
 	_, err := task.wait(ctx)
 	return r.find(name), err
 }
 
-// read fetches a part from a trainer or the coordinator, checks it, and keeps it.
-func (r *partRelay) read(ctx context.Context, address string, name dictionary.PartName) error {
-	part, err := dictionary.ReadPart(name, &pieceReader{next: func(from uint64) ([]byte, error) {
+// read fetches a part from a trainer or the coordinator, and checks it.
+func (r *partRelay) read(ctx context.Context, address string, name dictionary.PartName) (*dictionary.Part, error) {
+	return dictionary.ReadPart(name, &pieceReader{next: func(from uint64) ([]byte, error) {
 		// The coordinator may be restarting, or a Raft group may be electing another.
 		const pause = 200 * time.Millisecond
 		for deadline := time.Now().Add(protocol.OrphanAge); ; {
@@ -94,10 +103,6 @@ func (r *partRelay) read(ctx context.Context, address string, name dictionary.Pa
 			}
 		}
 	}})
-	if err == nil {
-		r.held.Store(name, part)
-	}
-	return err
 }
 
 // pieceReader is an io.Reader over a function that returns some bytes from an offset on, and none at the end.

@@ -113,6 +113,15 @@ func TestNoNodeSendsThePartsMoreThanOnce(t *testing.T) {
 			t.Errorf("node %q has sent %d bytes", address, size)
 		}
 	}
+	kept := 0
+	for _, r := range w.relays {
+		for range r.held.Range {
+			kept++
+		}
+	}
+	if kept != simulatedParts {
+		t.Errorf("the trainers keep %d parts, want each of %d on its relay alone", kept, simulatedParts)
+	}
 }
 
 // Relays die or damage parts, the coordinator restarts, and trainers disagree on who is a relay.

@@ -73,6 +73,7 @@ func WarnOfRepeats() param.Warning {
 // to their numbers if they have no names, or so many that this would take long.
 func columnNames(t *feature.Transform, columns int64) (names []uint64) {
 	if t != nil && columns <= 1<<20 {
+		names = make([]uint64, 0, columns)
 		t.Layout().EachName(func(name []byte) { names = append(names, uint64(crc32.ChecksumIEEE(name))) })
 	}
 	return names
