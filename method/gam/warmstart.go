@@ -8,7 +8,6 @@ import (
 	"parley/internal/feature"
 	"parley/internal/linalg"
 	"parley/internal/numeric/basis"
-	"parley/internal/param"
 	"parley/internal/plan"
 )
 
@@ -27,11 +26,6 @@ func Continue(ctx context.Context, s *Sample, e *feature.WarmStartModel,
 	if e.Additive == nil {
 		b := &basis.Basis{Columns: uint32(s.Plan.Train.Columns)}
 		return &plan.AdditiveSearch{Basis: b, Summary: "the model is linear, since that of model.init is"}, nil
-	}
-	// Unlike Search, a warm start cannot fall back on a linear model, which would lose the earlier curves and pairs.
-	if why := s.exceededLimit(); why != "" {
-		return nil, param.Errorf(param.Invalid, "model.init: %s: raise min_count of the features with the most "+
-			"categories, or train without model.init", why)
 	}
 	c, err := s.carry(e.Additive, e.Transform.Layout().Names(), t.Layout().Names())
 	if err != nil {

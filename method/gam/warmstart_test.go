@@ -8,7 +8,6 @@ import (
 	"parley/internal/job"
 	"parley/internal/linalg"
 	"parley/internal/numeric/basis"
-	"parley/internal/plan"
 	"parley/internal/plan/scaling"
 	"parley/internal/rows/batch"
 )
@@ -56,16 +55,6 @@ func TestCarriedModelPredictsTheSame(t *testing.T) {
 	carriedKeys := finished(l, c.point(l, units))
 	units.ToRaw().All(carriedKeys)
 	same(t, "predictions", predictions(c.Basis, carriedKeys, rows), want)
-}
-
-func TestWarmStartBeyondTheLimitsIsRefused(t *testing.T) {
-	s := &Sample{Plan: &plan.Plan{Train: &plan.Manifest{}, Width: 1}}
-	s.Plan.Train.Columns = maxWeights + 1
-	earlier := &feature.WarmStartModel{Additive: new(feature.AdditiveModel)}
-	_, err := Continue(t.Context(), s, earlier, nil)
-	if err == nil || !strings.Contains(err.Error(), "model.init: an additive model has at most") {
-		t.Errorf("the error is %v", err)
-	}
 }
 
 func TestExtendKnotsKeepsTheEnds(t *testing.T) {
