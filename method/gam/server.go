@@ -14,10 +14,8 @@ import (
 const (
 	// history is the number of steps that L-BFGS remembers. Each takes two floats for every parameter.
 	history = 5
-	// Training ends when the recent steps together have gained less than the tolerance. These are the last third of all
-	// steps, within the following bounds: a single step may gain little by chance, and a fit that takes many steps
-	// converges slowly, so that more is left than two steps suggest.
-	minWindow = 2
+	// Training ends when the recent steps (lbfgs.RecentDecrease) together have gained less than the tolerance. At most
+	// maxWindow steps count as recent.
 	maxWindow = 3
 	// measureEvery is the number of accepted points after which the Hessians are measured again, since they change as
 	// the model moves, most of all where it nearly separates the classes. Measuring makes a pass slower, and a fit to
@@ -140,7 +138,7 @@ func (s *optimizer) Step(round param.Round, sums, scalars []float32) {
 
 // recentGain returns what the recent steps have decreased the objective by.
 func (s *optimizer) recentGain() float64 {
-	return linalg.Sum(s.gains[:max(minWindow, min(maxWindow, s.steps/3))])
+	return lbfgs.RecentDecrease(s.gains[:], s.steps)
 }
 
 // threshold returns the recentGain below which training ends.
@@ -163,7 +161,7 @@ func (s *optimizer) evaluate(sums, scalars []float32) {
 	}
 	s.accept(objective, sums[:s.Keys])
 	// The first step has no history and is shortened, so a small gain of it shows nothing.
-	s.done = s.steps > minWindow && s.recentGain() < s.threshold()
+	s.done = s.steps > lbfgs.MinWindow && s.recentGain() < s.threshold()
 }
 
 // backtrack shortens a rejected step. A failed line search drops the history, which may have misled it. If there was

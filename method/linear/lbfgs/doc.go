@@ -7,6 +7,7 @@
 //
 //   - [Recursion], in recursion.go, turns the gradient and the last few steps into a search direction.
 //   - [LineSearch], in linesearch.go, accepts a step along that direction, or shortens it.
+//   - [RecentDecrease], in decrease.go, measures the progress by which the stopping rules judge.
 //
 // Methods that take a [Block] only read the scalar state, and may be called concurrently for different blocks. The
 // others change it, and are called by the range's one goroutine.

@@ -6,6 +6,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/storage/record"
+	"parley/method/linear/lbfgs"
 	"parley/ps/optim"
 )
 
@@ -151,12 +152,9 @@ const (
 	roughShare = 1e-3
 )
 
-// The recent steps are the last third of all steps, within these bounds. A window that grows keeps slow progress from
-// being mistaken for convergence.
-const (
-	minWindow = 2  // a single step may be small only because the line search has shortened it
-	maxWindow = 32 // the length of path.decreases, and so part of the format of checkpoints
-)
+// maxWindow is the most steps that count as recent (lbfgs.RecentDecrease). It is the length of path.decreases, and so
+// part of the format of checkpoints.
+const maxWindow = 32
 
 // At the optimum, each output's mean prediction equals its mean label. Convergence allows a difference of errorShare of
 // that mean's standard error, clamped between these fractions of the mean. They trade passes against calibration.
@@ -192,7 +190,8 @@ func (p *path) converge(pass *passSums) action {
 		measure = p.recentDecrease()
 		threshold = max(p.negligible(), roughShare*p.scale(p.objective))
 	}
-	switch converged := p.steps >= minWindow && measure <= threshold && p.calibrated(pass); {
+	converged := p.steps >= lbfgs.MinWindow && measure <= threshold && p.calibrated(pass.biasGradient, pass.weight)
+	switch {
 	case !converged && !p.stuck():
 		return takeStep
 	case narrows:
@@ -212,11 +211,6 @@ func (p *path) converge(pass *passSums) action {
 // is run.tolerance if the job asks for the exact optimum. With 0, the fit ends sooner, when more steps would hardly
 // change its predictions.
 func (p *path) stoppingRule() (measure, threshold float64) {
-	if p.Tolerance == 0 && p.convergesFast() {
-		// A second small step would only confirm the first. The gradient has to agree, or the step may have been
-		// small because the line search had shortened it.
-		return min(p.recentDecrease(), max(p.decreases[0], p.decrement)), p.negligible()
-	}
 	if p.Tolerance == 0 {
 		return p.recentDecrease(), p.negligible()
 	}
@@ -245,12 +239,26 @@ func (p *path) stoppingRule() (measure, threshold float64) {
 // an earlier one, and would otherwise have searched with a single fold.
 func (p *path) savesPasses() bool { return !p.Thorough && (p.folds == 1 || p.OneFold) }
 
-// convergesFast reports whether a job that saves passes may take its last step as proof that little is left. That step
-// must have gained less than fastRatio of the one before. If the gains go on shrinking so, all further steps together
-// gain at most a ninth of the last one.
-func (p *path) convergesFast() bool {
-	const fastRatio = 0.1
-	return p.savesPasses() && p.steps >= 2 && p.decreases[0] <= fastRatio*p.decreases[1]
+// endIfLittleIsLeft takes the decrement at the point that the last pass has accepted, and ends the final fit if that
+// shows it to have converged. The decrement is known only two rounds after the pass, since it is a sum over all
+// parameters. Without it, converge needs two more steps, and so two passes, to see that steps gain little.
+//
+// The estimate of what is left assumes that the decrement goes on falling by the same ratio with each step. The gains
+// of all further steps are then a geometric series. It begins with what the last step has gained, or was predicted to
+// if that is more, because a diagonal Hessian may misjudge correlated columns in either direction.
+func (p *path) endIfLittleIsLeft(decrement float64, calibrated bool) {
+	// Above this ratio the fit converges slowly, as along nearly collinear columns, and the series says little.
+	const mostRatio = 0.25
+	before := p.decrement
+	p.decrement = decrement
+	// With fewer steps, the earlier decrement may belong to other rows or another strength.
+	final := p.fold == 0 && p.strength() <= p.chosen && p.steps >= lbfgs.MinWindow
+	if !final || !p.savesPasses() || p.Tolerance > 0 || p.Smoothing > 0 || !calibrated {
+		return
+	}
+	ratio := decrement / before
+	left := max(p.decreases[0], before) * ratio / (1 - ratio)
+	p.over = ratio <= mostRatio && left <= mostShare*p.scale(p.objective)
 }
 
 // stationary reports whether the gradient is small enough that small steps mean convergence rather than a stall. The
@@ -262,21 +270,21 @@ func (p *path) stationary() bool {
 	return p.decrement <= max(share*max(p.gain, p.noise(p.objective)), roundingErrors*p.roundingError())
 }
 
-// recentDecrease returns what the recent steps (see minWindow) have together decreased the objective by.
+// recentDecrease returns what the recent steps have together decreased the objective by.
 func (p *path) recentDecrease() float64 {
-	return linalg.Sum(p.decreases[:min(p.steps, max(minWindow, min(maxWindow, p.steps/3)))])
+	return lbfgs.RecentDecrease(p.decreases[:], p.steps)
 }
 
 // calibrated reports whether each output's mean prediction is close to its mean label. Their difference is the gradient
-// of the bias divided by the rows' total weight. Means has the mean labels, and is empty if the optimum need not match
-// them.
-func (p *path) calibrated(pass *passSums) bool {
+// of the bias divided by weight, the total weight of the rows over which it is summed. Means has the mean labels, and is
+// empty if the optimum need not match them.
+func (p *path) calibrated(biasGradient []float64, weight float64) bool {
 	// The worst of many classes is further off, so allow up to 8 times as much.
 	most := mostBias * max(1, min(8, float64(len(p.Means))/8))
 	for k, mean := range p.Means {
 		// A label's variance is taken as its mean times the dispersion, so the root is the mean's standard error.
 		bound := max(leastBias*mean, min(most*mean, errorShare*math.Sqrt(mean*p.noise(p.objective))))
-		if math.Abs(pass.biasGradient[k]) > bound*pass.weight {
+		if math.Abs(biasGradient[k]) > bound*weight {
 			return false
 		}
 	}
@@ -335,7 +343,7 @@ func (p *path) noise(loss float64) float64 {
 // rule and the estimated fraction of the passes that is done.
 func (p *path) progress() optim.Progress {
 	progress := optim.Progress{Objective: p.objective, Fold: p.fold}
-	if p.fold == 0 && p.steps >= minWindow && p.Smoothing == 0 {
+	if p.fold == 0 && p.steps >= lbfgs.MinWindow && p.Smoothing == 0 {
 		progress.Measure, progress.Threshold = p.stoppingRule()
 	}
 	const manyRows = 1e6 // with fewer, the number of passes varies more, and nobody waits long
@@ -347,9 +355,9 @@ func (p *path) progress() optim.Progress {
 
 // expectedPasses estimates how many more passes a job with a single validation fold takes, for the display of the time
 // left. The search takes about one pass for each strong level and two for each further one, and ends a level beyond the
-// usual strength. The final fit takes about four.
+// usual strength. The final fit takes about three.
 func (p *path) expectedPasses() int {
-	const finalPasses = 4
+	const finalPasses = 3
 	switch {
 	case p.over:
 		return 0

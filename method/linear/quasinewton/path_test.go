@@ -50,21 +50,83 @@ func TestStoppingRule(t *testing.T) {
 		share, bias, decrement float64
 		want                   int
 	}{
-		"two steps gain little":       {share: 0.95, want: 6},
-		"a third of the steps":        {share: 0.5, want: 20},
-		"slow convergence":            {share: 0.15, want: 85},
-		"within the standard error":   {folds: 1, share: 0.5, want: 16},
-		"one fast step gains little":  {folds: 1, share: 0.95, want: 4},
-		"but its gradient was larger": {folds: 1, share: 0.95, decrement: 2e-4, want: 5},
-		"a small bias":                {share: 0.95, bias: 2e-4, want: 6},
-		"a large bias":                {share: 0.95, bias: -4e-4},
-		"a small gradient":            {share: 0.95, decrement: 0.009, want: 6},
-		"a large gradient":            {share: 0.95, decrement: 0.011},
+		"two steps gain little":     {share: 0.95, want: 6},
+		"a third of the steps":      {share: 0.5, want: 20},
+		"slow convergence":          {share: 0.15, want: 85},
+		"within the standard error": {folds: 1, share: 0.5, want: 16},
+		"a small bias":              {share: 0.95, bias: 2e-4, want: 6},
+		"a large bias":              {share: 0.95, bias: -4e-4},
+		"a small gradient":          {share: 0.95, decrement: 0.009, want: 6},
+		"a large gradient":          {share: 0.95, decrement: 0.011},
 	} {
 		p := testPath(c.folds)
 		p.fold, p.Means, p.decrement = 0, []float64{0.5}, c.decrement
 		if got := stepsToConverge(p, c.share, func(pass *passSums) { pass.biasGradient[0] = c.bias * pass.weight }); got != c.want {
 			t.Errorf("%s: the fit ends after %d steps, want %d", name, got, c.want)
+		}
+	}
+}
+
+// The whole gain is 0.2, so 1e-4 may be left. The last step has gained 5e-4, and was predicted to gain 6e-4.
+func TestFitEndsWhenTheGradientShowsLittleLeft(t *testing.T) {
+	for name, c := range map[string]struct {
+		change       func(p *path)
+		decrement    float64
+		uncalibrated bool
+		ends         bool
+	}{
+		"little is left":               {decrement: 8e-5, ends: true}, // the series sums to 9.2e-5
+		"more is left":                 {decrement: 9e-5},
+		"the step gained more":         {change: func(p *path) { p.decreases[0] = 7e-4 }, decrement: 8e-5},
+		"slow convergence":             {change: func(p *path) { p.decreases[0], p.decrement = 1e-5, 1e-5 }, decrement: 3e-6},
+		"a growing gradient":           {decrement: 1e-3},
+		"no gradient before or after":  {change: func(p *path) { p.decrement = 0 }},
+		"a bias is off":                {decrement: 1e-6, uncalibrated: true},
+		"the first step":               {change: func(p *path) { p.steps = 1 }, decrement: 1e-6},
+		"in the search":                {change: func(p *path) { p.fold = 1 }, decrement: 1e-6},
+		"above the chosen strength":    {change: func(p *path) { p.level = 1 }, decrement: 1e-6},
+		"small data":                   {change: func(p *path) { p.folds = 5 }, decrement: 1e-6},
+		"a tolerance":                  {change: func(p *path) { p.Tolerance = 1e-3 }, decrement: 1e-6},
+		"a loss with a rounded corner": {change: func(p *path) { p.Smoothing = 1 }, decrement: 1e-6},
+	} {
+		p := testPath(1)
+		p.enter(len(p.Strengths))
+		p.fold, p.steps = 0, 2
+		p.objective, p.gain = 0.5, 0.2
+		p.decreases[0], p.decrement = 5e-4, 6e-4
+		if c.change != nil {
+			c.change(p)
+		}
+		if p.endIfLittleIsLeft(c.decrement, !c.uncalibrated); p.over != c.ends || p.decrement != c.decrement {
+			t.Errorf("%s: over is %t, and the decrement %g", name, p.over, p.decrement)
+		}
+	}
+}
+
+// The level before has ended with the validation loss 0.6. This one has taken one step, which has gained 0.01.
+func TestLevelEndsAfterOneStepThatOverfits(t *testing.T) {
+	for name, c := range map[string]struct {
+		folds             int
+		earlier           [2]float64 // what the steps before have gained, latest first
+		slope, validation float64
+		ends              bool
+	}{
+		"overfits":                     {1, [2]float64{5e-4, 0.01}, -0.02, 0.61, true},
+		"gains a little":               {1, [2]float64{5e-4, 0.01}, -0.02, 0.599, false},
+		"the step was short":           {1, [2]float64{5e-4, 0.01}, -0.016, 0.61, false},
+		"the step was long":            {1, [2]float64{5e-4, 0.01}, -0.025, 0.61, false},
+		"the level before was slow":    {1, [2]float64{5e-4, 0.002}, -0.02, 0.61, false},
+		"the level before ended early": {1, [2]float64{0.005, 0.1}, -0.02, 0.61, false},
+		"small data":                   {5, [2]float64{5e-4, 0.01}, -0.02, 0.61, false},
+	} {
+		p, pass := testPath(c.folds), passOf(0.5, c.validation)
+		p.level, p.steps = 2, 1
+		p.lossBefore, p.validationBefore = 0.6, 0.6
+		p.decreases[0] = 0.01
+		copy(p.decreases[1:], c.earlier[:])
+		pass.trial[termSlope] = c.slope
+		if p.search(pass); (p.level == 3) != c.ends {
+			t.Errorf("%s: the level is %d", name, p.level)
 		}
 	}
 }

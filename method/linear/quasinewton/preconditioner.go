@@ -159,9 +159,16 @@ func (s *solver) lastChange(inverse, centered []float32, b block) {
 	s.center(centered, change, b, s.biasChange(0))
 }
 
-// sumNorms computes a block's part of two sums with the diagonal preconditioner P: y·P·y for the last change y of the
-// gradient, which gives the length of the next step (lbfgs.Recursion.Scale), and g·P·g for the gradient g, which gives
-// the decrease that is left (path.decrement). Only the final fit, which holds out no fold, needs the second.
+// These index the sums of sumNorms. P is the diagonal preconditioner.
+const (
+	termChangeNorm   = iota // y·P·y for the last change y of the gradient, which gives the length of the next step
+	termGradientNorm        // g·P·g for the gradient g, which gives the decrease that is left (path.decrement)
+	termUncalibrated        // 1 unless the mean predictions match the mean labels; only the last range can tell
+	normTerms               // the number of these sums
+)
+
+// sumNorms computes a block's part of the sums that describe the accepted point. Only the final fit, which holds out no
+// fold, needs those after termChangeNorm.
 func (s *solver) sumNorms(b block, terms []float64) {
 	n := b.hi - b.lo
 	memory := s.scratch.Get(3 * n)
@@ -169,12 +176,19 @@ func (s *solver) sumNorms(b block, terms []float64) {
 	inverse, x, scaled := memory[:n], memory[n:2*n], memory[2*n:]
 	s.lastChange(inverse, x, b)
 	linalg.Multiply(scaled, inverse, x)
-	terms[0] = linalg.DotSingles(scaled, x)
-	if s.path.fold == 0 {
-		// This is the gradient at the accepted point, plus the slope of the L1 penalty if there is one.
-		s.setPseudoGradient(x, b)
-		linalg.Multiply(scaled, inverse, x)
-		terms[1] = linalg.DotSingles(scaled, x)
+	terms[termChangeNorm] = linalg.DotSingles(scaled, x)
+	if s.path.fold > 0 {
+		return
+	}
+	// This is the gradient at the accepted point, plus the slope of the L1 penalty if there is one.
+	s.setPseudoGradient(x, b)
+	linalg.Multiply(scaled, inverse, x)
+	terms[termGradientNorm] = linalg.DotSingles(scaled, x)
+	// The biases are the last keys of the last block. Their stored gradient is a mean over the rows already.
+	if biases, has := s.biases(); has && b.hi == biases.hi {
+		if !s.path.calibrated(linalg.Doubles(biases.Slot(slotGradient)), 1) {
+			terms[termUncalibrated] = 1
+		}
 	}
 }
 

@@ -30,8 +30,8 @@ import (
 //   - p.scale(loss) is what tolerances are relative to: the decrease of the objective since the fit began, but at least
 //     p.noise(loss). In a nearly perfect fit that decrease dwarfs what is left, so it is first capped: at loss for the
 //     squared loss, at 5 times the dispersion if Deviance is above 0, and otherwise at 30·loss.
-//   - p.stuck says that two line searches in a row have failed. p.convergesFast says that the last step has gained at
-//     most a tenth of the one before, in a job that is large enough to rely on that.
+//   - p.stuck says that two line searches in a row have failed. p.savesPasses says that the data is large, so that
+//     passes which would only confirm a result are left out.
 //   - In a regression the losses of validation rows are capped, and pass.clipped is the sum of what that has removed.
 
 const (
@@ -43,6 +43,9 @@ const (
 	// A fit lags behind the path, that is, it is still far from the level's optimum, if its last two steps decreased
 	// the objective by more than half of the penalty term and more than lagShare of the objective.
 	lagShare = 0.01
+	// A fit converges fast if a step gains at most fastRatio of the one before. If the gains go on shrinking so, all
+	// further steps together gain at most a ninth of the last one.
+	fastRatio = 0.1
 	// A thorough search continues until the validation loss exceeds its minimum by steepRise times the null model's
 	// loss, since nearly collinear features may carry a signal that only a much weaker penalty lets through.
 	steepRise = 0.25
@@ -63,7 +66,9 @@ func (p *path) search(pass *passSums) action {
 	loss := pass.loss / pass.weight
 	before := p.validation
 	p.validation = pass.validationLoss()
-	if p.level > 0 && !p.stuck() && !p.underfits(pass) && !p.settled(pass, p.validation-before) {
+	finished := p.level == 0 || p.stuck() ||
+		p.underfits(pass) || p.overfitsAtOnce(pass) || p.settled(pass, p.validation-before)
+	if !finished {
 		return takeStep
 	}
 	// The level is finished. levelLosses has the mean validation loss of each level in this fold. lossBefore and
@@ -125,6 +130,27 @@ func (p *path) settled(pass *passSums, change float64) bool {
 		return p.steps >= 4*maxLevelSteps // a lagging fit's loss says nothing about the level, so wait longer
 	}
 	return p.steps >= maxLevelSteps || p.steps >= 2 && (overfits || max(p.decreases[0], math.Abs(change)) <= bound)
+}
+
+// convergesFast reports whether a job that saves passes may take its last step as proof that little is left.
+func (p *path) convergesFast() bool {
+	return p.savesPasses() && p.steps >= 2 && p.decreases[0] <= fastRatio*p.decreases[1]
+}
+
+// overfitsAtOnce reports whether a job that saves passes may end a level after its first step, because that has raised
+// the validation loss. The rise could also be the fault of a poor step, and its size decides where bestStrength puts
+// the minimum. So the previous level must have converged fast, and this step must have had about the right length.
+func (p *path) overfitsAtOnce(pass *passSums) bool {
+	// On a parabola, a step to the minimum gains half of what its slope predicts. One that is too short or too long by
+	// some fraction misses that share by half of the fraction.
+	const mostLengthError = 0.15
+	if !p.savesPasses() || p.steps != 1 || p.validation <= p.validationBefore {
+		return false
+	}
+	// These are the last two steps before this level. The later one must also be small beside this level's.
+	convergedFast := p.level > 1 && p.decreases[1] <= fastRatio*min(p.decreases[2], p.decreases[0])
+	share := p.decreases[0] / -pass.trial[termSlope]
+	return convergedFast && math.Abs(share-0.5) <= mostLengthError/2
 }
 
 // triesWeaker reports whether the next level, with a weaker penalty, is worth its passes.

@@ -141,7 +141,7 @@ func (s *solver) exchangeSize(round param.Round) (terms, entries int) {
 	case phase == roundFirstLoop:
 		return len(s.recursion.Products), len(s.biasElements) // sumFirstLoop and broadcastBiases
 	case phase == roundSolveHead:
-		return 2, len(s.Head) * (2*s.Outputs + 1) // sumNorms and broadcastHead
+		return normTerms, len(s.Head) * (2*s.Outputs + 1) // sumNorms and broadcastHead
 	case phase == roundApplyHead:
 		return 0, len(s.Head)*s.Outputs + 1 // headSolver.solution
 	}
@@ -205,13 +205,12 @@ func (s *solver) Step(round param.Round, sums, scalars []float32) {
 	case phase == roundFirstLoop:
 		s.firstLoop(totals)
 	case phase == roundSolveHead:
-		// With the diagonal preconditioner P, the two sums are y·P·y for the last change y of the gradient, which scales
-		// the next step, and g·P·g for the gradient g. Half of the second is the decrement: the decrease of the
-		// objective that a Newton step with a diagonal Hessian predicts. The path uses it to tell when the final fit has
-		// converged. The fits of the search leave it 0.
-		s.path.decrement = totals[1] / 2 // totals has the two sums of sumNorms, and then the entries of broadcastHead
-		if s.head != nil {
-			s.head.solve(totals[0], totals[2:])
+		// totals has the sums of sumNorms, and then the entries of broadcastHead. Half of termGradientNorm is the
+		// decrement: the decrease of the objective that a Newton step with a diagonal Hessian predicts.
+		s.path.endIfLittleIsLeft(totals[termGradientNorm]/2, totals[termUncalibrated] == 0)
+		s.recurses = !s.path.over // the trial point then stays at the accepted one
+		if s.head != nil && s.recurses {
+			s.head.solve(totals[termChangeNorm], totals[normTerms:])
 		}
 	case phase == roundApplyHead:
 		s.applyHead(totals)

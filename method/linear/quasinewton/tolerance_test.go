@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"slices"
 	"testing"
 
 	"parley/internal/job"
@@ -136,6 +137,50 @@ func TestSparseOptimum(t *testing.T) {
 		t.Logf("%s: %d passes, %.1e above the optimum", model, passes, excess)
 		if !converged || math.Abs(excess) > 1e-7 || nonzeros < want.Nonzeros || nonzeros > want.Nonzeros+1 || passes > 150 {
 			t.Errorf("%s: %d passes, objective %v with %d weights, want %v with %d", model, passes, objective, nonzeros, want.Objective, want.Nonzeros)
+		}
+	}
+}
+
+// A fit on large data may end between two passes, when its gradient shows that little is left. Its model is then the
+// last accepted point, and is as near to the optimum as that rule promises.
+func TestFitEndsByItsGradient(t *testing.T) {
+	f := newFit(t, generate(8000, 2, 0.7), "model.l2=3e-4", "run.ranges=3")
+	f.method.Thorough, f.method.OneFold = false, true
+	round := param.Round(0)
+	for ; !f.solvers[0].path.over; round++ {
+		f.step(round)
+		f.restoreSolvers()
+	}
+	if last := (round - 1) % rounds; last != roundSolveHead {
+		t.Fatalf("the fit has ended in round %d of its epoch", last)
+	}
+	for !f.step(round) {
+		round++
+	}
+	if !slices.Equal(f.gather(slotTrial), f.gather(slotPoint)) {
+		t.Error("the trial point has moved after the end")
+	}
+	early := f.solvers[0].path
+
+	f.method.Tolerance = 1e-4
+	f.start()
+	f.run()
+	if left := early.objective - f.solvers[0].path.objective; !(left > 0 && left < mostShare*early.gain) {
+		t.Errorf("%.2g of the gain is left", left/early.gain)
+	}
+}
+
+// Only the last range has the biases, and it tells the others if a mean prediction is off.
+func TestRangesLearnOfAnUncalibratedBias(t *testing.T) {
+	f := newFit(t, generate(500, 2, 0.7), "model.l2=3e-4", "run.ranges=3")
+	f.step(roundPass)
+	f.step(roundFirstLoop)
+	biases, _ := f.solvers[len(f.solvers)-1].biases()
+	for gradient, want := range map[float32]float64{0: 0, 0.01: 1} {
+		biases.Slot(slotGradient)[0] = gradient
+		check(t, f.readMessages(func(id param.RangeID) []float32 { return f.solvers[id].Attachment(roundSolveHead) }))
+		if got := f.totals[termUncalibrated]; got != want {
+			t.Errorf("with the gradient %g, the sum is %g, want %g", gradient, got, want)
 		}
 	}
 }
