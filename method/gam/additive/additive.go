@@ -18,25 +18,26 @@ import (
 // Model evaluates and predicts. Exactly one of Single and Classes is set, and only the methods that delegate to that
 // one may be called.
 type Model struct {
-	Single  *linear.Model
-	Classes *softmax.Model
-	Locator *basis.Locator
-	buffers sync.Pool // of *buffer
+	Single     *linear.Model
+	Classes    *softmax.Model
+	Locator    *basis.Locator
+	expansions sync.Pool // of *expansion
+	locators   sync.Pool // of *BlockLocator
 }
 
-// buffer is the reusable memory for expanded rows.
-type buffer struct {
+// expansion is the reusable memory for expanded rows.
+type expansion struct {
 	rows   batch.CSR
 	places []basis.Place
 }
 
 // expanded calls use with the rows expanded into basis functions. Rows for which keep is false stay empty.
 func (m *Model) expanded(rows *batch.CSR, keep func(i int) bool, use func(*batch.CSR)) {
-	b, _ := m.buffers.Get().(*buffer)
+	b, _ := m.expansions.Get().(*expansion)
 	if b == nil {
-		b = &buffer{places: make([]basis.Place, len(m.Locator.Axes))}
+		b = &expansion{places: make([]basis.Place, len(m.Locator.Axes))}
 	}
-	defer m.buffers.Put(b)
+	defer m.expansions.Put(b)
 	to := *rows
 	to.Offsets, to.Columns, to.Values = append(b.rows.Offsets[:0], 0), b.rows.Columns[:0], b.rows.Values[:0]
 	for i := range rows.Rows() {

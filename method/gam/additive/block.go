@@ -3,6 +3,7 @@ package additive
 import (
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/basis"
 	"parley/internal/numeric/metric"
 	"parley/internal/rows/batch"
@@ -10,8 +11,12 @@ import (
 )
 
 // ChunkRows is the most rows that a BlockLocator locates at a time. Fewer would keep their places in a faster cache,
-// but would make less use of each pair's table while that is in the cache.
-const ChunkRows = 8192
+// but would make less use of each pair's table while that is in the cache. A table has up to 65,536 cells, so a chunk
+// needs about as many rows to read each of its cache lines several times.
+const ChunkRows = 32768
+
+// expandedRows is the most rows that an evaluation expands into sparse rows at a time, which bounds their memory.
+const expandedRows = 8192
 
 // BlockLocator finds the places of the rows of coded blocks. It is not safe for concurrent use.
 type BlockLocator struct {
@@ -34,7 +39,6 @@ func NewBlockLocator(l *basis.Locator, clamp bool) *BlockLocator {
 			return p
 		}
 		x.axes[i] = &coded.Mapping[basis.Place]{First: a.First, End: a.End, Of: of, Absent: of(a.First, 0)}
-		x.places[i] = make([]basis.Place, ChunkRows)
 	}
 	return x
 }
@@ -47,7 +51,8 @@ func (x *BlockLocator) EachChunk(b *coded.Block, visit func(first, end int, plac
 	for first := 0; first < b.Rows(); first += ChunkRows {
 		end := min(b.Rows(), first+ChunkRows)
 		for axis, m := range x.axes {
-			m.Fill(x.places[axis][:end-first], first)
+			x.places[axis] = buffer.Resize(x.places[axis], end-first)
+			m.Fill(x.places[axis], first)
 		}
 		visit(first, end, x.places)
 	}
@@ -58,14 +63,20 @@ func (m *Model) EvaluateBlock(b *coded.Block, keep func(i int) bool, weights []f
 	if m.Classes != nil { // the kernels for sparse rows take several classes at a time
 		var expander coded.Expander
 		var rows batch.CSR
-		for first := 0; first < b.Rows(); first += ChunkRows {
-			expander.Expand(&rows, b, first, min(b.Rows(), first+ChunkRows))
+		for first := 0; first < b.Rows(); first += expandedRows {
+			expander.Expand(&rows, b, first, min(b.Rows(), first+expandedRows))
 			m.Evaluate(&rows, func(i int) bool { return keep(first + i) }, weights, into)
 		}
 		return
 	}
-	margins, kept := make([]float64, b.Rows()), make([]int, 0, ChunkRows)
-	NewBlockLocator(m.Locator, false).EachChunk(b, func(first, end int, places [][]basis.Place) {
+	locator, _ := m.locators.Get().(*BlockLocator)
+	if locator == nil {
+		locator = NewBlockLocator(m.Locator, false)
+	}
+	defer m.locators.Put(locator)
+	margins := make([]float64, b.Rows())
+	kept := make([]int, 0, min(b.Rows(), ChunkRows))
+	locator.EachChunk(b, func(first, end int, places [][]basis.Place) {
 		kept = kept[:0]
 		for i := first; i < end; i++ {
 			if keep(i) {
