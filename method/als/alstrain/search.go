@@ -85,6 +85,9 @@ type search struct {
 	spent  int                          // the part of rankBudget that has been used
 	count  int                          // the number of trials, on all samples
 	err    error
+	// likely are points that the steps after the current one may need, the likeliest first. They never affect the
+	// outcome, but trainers that the current step leaves idle can run their trials ahead.
+	likely []point
 }
 
 // trialRunner runs trials that do not depend on each other, or finds their results in another way. With an error it
@@ -146,12 +149,40 @@ func rounded(x float64) float64 {
 	return x
 }
 
-// poll runs one step of the search: the trials of a center and of its moves that have not run yet. It returns these points.
-func (x *search) poll(center point, axes ...axis) []point {
+// around returns a center and its moves.
+func around(center point, axes ...axis) []point {
 	points := []point{center}
 	for _, a := range axes {
 		points = append(points, center.plus(a[0]), center.plus(a[1]))
 	}
+	return points
+}
+
+// lines returns the points up to three moves from a center along each axis, the nearest first. With the center, those of
+// one axis are enough for eight trainers.
+func lines(center point, axes ...axis) (points []point) {
+	far := slices.Clone(axes)
+	for range 3 {
+		points = append(points, around(center, far...)...)
+		for i, a := range axes {
+			far[i] = axis{far[i][0].plus(a[0]), far[i][1].plus(a[1])}
+		}
+	}
+	return points
+}
+
+// trialOf returns the trial of some settings on the current sample.
+func (x *search) trialOf(o settings) trial {
+	// The job's l2 is meant for all users, so scale it to the sample by the default power of choose.
+	if x.given.L2 > 0 {
+		o.L2 /= math.Sqrt(math.Sqrt(float64(x.every)))
+	}
+	return trial{x.every, o}
+}
+
+// poll runs one step of the search: the trials of a center and of its moves that have not run yet. It returns these points.
+func (x *search) poll(center point, axes ...axis) []point {
+	points := around(center, axes...)
 	var fresh []settings
 	for _, p := range points {
 		if o := x.at(p); x.trials[o] == nil && !slices.Contains(fresh, o) {
@@ -162,18 +193,19 @@ func (x *search) poll(center point, axes ...axis) []point {
 		return points
 	}
 	var results []*metric.Ranking
-	results, x.err = x.resultsOf(x, buffer.Map(fresh, func(o settings) trial {
-		// The job's l2 is meant for all users, so scale it to the sample by the default power of choose.
-		if x.given.L2 > 0 {
-			o.L2 /= math.Sqrt(math.Sqrt(float64(x.every)))
-		}
-		return trial{x.every, o}
-	}))
+	results, x.err = x.resultsOf(x, buffer.Map(fresh, x.trialOf))
 	for i, result := range results {
 		x.trials[fresh[i]] = result
 		x.count, x.spent = x.count+1, x.spent+max(originRank, fresh[i].Rank)
 	}
 	return points
+}
+
+// pollExpecting is poll for a step whose successors are likely to need some points.
+func (x *search) pollExpecting(likely []point, center point, a axis) {
+	x.likely = likely
+	x.poll(center, a)
+	x.likely = nil
 }
 
 // score returns the summed NDCG of a point, or 0 if its trial has not run or has too few users to tell.
@@ -223,25 +255,53 @@ func (x *search) climb(once []axis, axes ...axis) {
 	}
 }
 
-// refine tries the moves of some axes and twice the rank in one step, and follows the axis that has helped most. It repeats
-// that for as long as the rank changes. Most trials thus run at a low rank, where they are cheap.
-func (x *search) refine(axes ...axis) {
-	for {
-		if x.spent >= rankBudget {
-			axes = nil
+// walk follows an axis for as long as that improves the NDCG. It tries the second direction only if the first does not help.
+func (x *search) walk(a axis) {
+	start := x.best
+	for _, move := range a {
+		for x.spent < rankBudget {
+			from := x.best
+			x.pollExpecting(lines(from, a), from, axis{move})
+			if x.best = x.bestOf(from, leastGain, from.plus(move)); x.best == from {
+				break
+			}
 		}
+		if x.best != start {
+			return
+		}
+	}
+}
+
+// raiseRank doubles the rank for as long as that improves the NDCG. next are the axes that the search goes on with.
+func (x *search) raiseRank(next ...axis) {
+	for {
 		// A higher rank may need a stronger penalty, the more so the further the current one has fallen below the origin.
 		center, higher := x.best, axis{{rank: 1}, {rank: 1, l2: max(1, -x.best.l2/2)}}
-		if higher[1].l2 == 1 && !slices.Contains(axes, fineL2Axis) { // the two are closer than the moves of this step
+		if higher[1].l2 == 1 && !slices.Contains(next, fineL2Axis) { // the two are closer than the moves that follow
 			higher[0] = higher[1]
 		}
-		if x.at(center.plus(higher[0])) == x.at(center) { // the rank is given, or at its limit
+		if x.at(center.plus(higher[0])).Rank == x.at(center).Rank { // the rank is given, or at its limit
 			higher = axis{}
 		}
-		near := x.poll(center, append(slices.Clip(axes), higher)...)[:1+2*len(axes)]
-		if x.best = x.bestOf(center, leastRankGain, center.plus(higher[0]), center.plus(higher[1])); x.best != center {
-			continue
+		raised := center.plus(higher[1])
+		likely := slices.Concat(around(center, next...), around(raised, next...), lines(raised, next...))
+		x.pollExpecting(likely, center, higher)
+		if x.best = x.bestOf(center, leastRankGain, center.plus(higher[0]), raised); x.best == center {
+			return
 		}
+	}
+}
+
+// refine raises the rank, then tries the moves of some axes, and follows the axis that has helped most. If that lowers the
+// rank, it begins again.
+func (x *search) refine(axes ...axis) {
+	for {
+		x.raiseRank(axes...)
+		if x.spent >= rankBudget {
+			return
+		}
+		center := x.best
+		near := x.poll(center, axes...)
 		if x.best = x.bestOf(center, leastGain, near...); x.best == center {
 			return
 		}
@@ -293,7 +353,8 @@ func (x search) choose(resultsOf trialRunner) (*outcome, error) {
 		before, doublings := x.best.l2, linalg.Log(float64(thin.every/s.every))/math.Ln2
 		x.best.l2 += int(doublings)
 		x.use(s)
-		x.refine(l2Axis)
+		x.raiseRank(l2Axis)
+		x.walk(l2Axis)
 		between = x.peakAlongL2()
 		power = max(0, min(0.5, (float64(x.best.l2-before)+between)/4/doublings))
 	}

@@ -215,7 +215,7 @@ func TestSearchEndsAtALocalOptimum(t *testing.T) {
 	}
 	for _, move := range []point{{l2: 1}, {l2: -1}, {l2: 2}, {l2: -2}, {alpha: 2}, {alpha: -2}, {confidence: 1}, {confidence: 2}, {rank: -1}} {
 		x.poll(x.best.plus(move))
-		if score := x.score(x.best.plus(move)); score > 1.001*best {
+		if score := x.score(x.best.plus(move)); score > (1+leastGain)*best {
 			t.Errorf("the move %+v raises the score from %g to %g", move, best, score)
 		}
 	}

@@ -8,13 +8,14 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"
 	"parley/internal/plan"
 )
 
 // The trials of a step of the search do not depend on each other, so in a round of tuning each trainer runs one of them.
 // Every round replays the search from its start, with the results so far. The search thus sees the same results in the same
-// order on any number of trainers.
+// order on any number of trainers. Trainers for which a step has no trial run those that later steps are likely to need.
 
 // trialResult is a plan.SampleStatistics.Trial.
 type trialResult struct {
@@ -47,6 +48,7 @@ func (x *search) runUnitWith(round plan.TuningRound, unit int, run func(*sample,
 		known[r.Trial] = r.Ranking
 	}
 	var missing []trial // of the step at which the replay has ended
+	var likely []trial  // of the steps after that one
 	chosen, err := x.choose(func(replay *search, step []trial) (rankings []*metric.Ranking, err error) {
 		for i, t := range step {
 			ranking := known[t]
@@ -67,6 +69,7 @@ func (x *search) runUnitWith(round plan.TuningRound, unit int, run func(*sample,
 			}
 		}
 		if len(missing) > 0 {
+			likely = buffer.Map(replay.likely, func(p point) trial { return replay.trialOf(replay.at(p)) })
 			return nil, errUnknown
 		}
 		return rankings, nil
@@ -82,14 +85,30 @@ func (x *search) runUnitWith(round plan.TuningRound, unit int, run func(*sample,
 	if round.Units > 1 { // a round is as long as its slowest trial, so the slow ones go together
 		slices.SortStableFunc(missing, func(a, b trial) int { return cmp.Compare(b.Settings.Rank, a.Settings.Rank) })
 	}
-	if unit >= len(missing) {
+	trials := known.withSpare(missing, likely)
+	if unit >= len(trials) {
 		return found, nil
 	}
-	ranking, err := run(x.sampleOf(missing[unit]), missing[unit].Settings)
+	ranking, err := run(x.sampleOf(trials[unit]), trials[unit].Settings)
 	if err == nil {
-		found.Trial, err = json.Marshal(trialResult{missing[unit], ranking})
+		found.Trial, err = json.Marshal(trialResult{trials[unit], ranking})
+	}
+	if unit >= len(missing) { // a trial may fail the search only once it is needed, as it would on one trainer
+		return found, nil
 	}
 	return found, err
+}
+
+// withSpare returns the trials that a step needs, followed by those of likely that have not run. It leaves out any that
+// would make the round longer, by a rank above that of the first needed trial.
+func (r results) withSpare(needed, likely []trial) []trial {
+	trials := slices.Clone(needed)
+	for _, t := range likely {
+		if r[t] == nil && t.Settings.Rank <= needed[0].Settings.Rank && !slices.Contains(trials, t) {
+			trials = append(trials, t)
+		}
+	}
+	return trials
 }
 
 // sampleOf returns the sample that a trial runs on. The search must be at its start.

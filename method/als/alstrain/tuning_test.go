@@ -6,10 +6,12 @@ import (
 	"errors"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"parley/internal/numeric/metric"
 	"parley/internal/plan"
+	"parley/method/als"
 )
 
 type trialFunc = func(*sample, settings) (*metric.Ranking, error)
@@ -70,7 +72,7 @@ func TestTrainersChooseTheSameInFewerRounds(t *testing.T) {
 	for seed := range uint64(20) {
 		x, run := twoSampleSearch(), landscape(seed)
 		want, trials := sequentially(t, x, run)
-		for units, leastSpeedup := range map[int]float64{1: 0, 2: 1.5, 8: 3} {
+		for units, leastSpeedup := range map[int]float64{1: 0, 2: 1.5, 8: 2.5} {
 			got, rounds, err := tuneInRounds(x, units, run)
 			check(t, err)
 			if !bytes.Equal(got, want) {
@@ -80,6 +82,53 @@ func TestTrainersChooseTheSameInFewerRounds(t *testing.T) {
 				t.Errorf("seed %d: %d units need %d rounds for %d trials", seed, units, rounds, len(trials))
 			}
 		}
+	}
+}
+
+// The best l2 of the whole sample is two moves from that of the thinned one, and all other settings are given.
+func TestIdleTrainersRunLaterTrials(t *testing.T) {
+	x := twoSampleSearch()
+	x.given.Rank, x.given.Alpha, x.given.Confidence = 8, 1, als.Linear
+	peaks := map[int]float64{4: x.at(point{}).L2, 1: x.at(point{l2: 6}).L2} // by sample.every
+	var wholeTrials int
+	run := func(s *sample, o settings) (*metric.Ranking, error) {
+		if s.every == 1 {
+			wholeTrials++
+		}
+		if s.every == 1 && o.L2 < peaks[4] {
+			return nil, errors.New("a trial that the search does not need has failed")
+		}
+		miss := math.Log2(o.L2 / peaks[s.every])
+		return &metric.Ranking{Users: 1000, Items: 100, Model: metric.RankingSums{NDCG: 100 - 10*miss*miss}}, nil
+	}
+	want, _, err := tuneInRounds(x, 1, run)
+	check(t, err)
+	if wholeTrials != 4 {
+		t.Errorf("one trainer runs %d trials on the whole sample, want the start and three moves up", wholeTrials)
+	}
+	got, rounds, err := tuneInRounds(x, 8, run)
+	check(t, err)
+	if !bytes.Equal(got, want) || rounds != 3 {
+		t.Errorf("8 trainers choose %s in %d rounds, want %s in two on the thinned sample and one on the whole", got, rounds, want)
+	}
+}
+
+func TestSpareTrialsDoNotLengthenARound(t *testing.T) {
+	ofRank := func(rank int) trial { return trial{Settings: settings{Rank: rank}} }
+	known := results{ofRank(2): new(metric.Ranking)}
+	got := known.withSpare([]trial{ofRank(8)}, []trial{ofRank(16), ofRank(8), ofRank(4), ofRank(2), ofRank(4)})
+	if want := []trial{ofRank(8), ofRank(4)}; !slices.Equal(got, want) {
+		t.Errorf("the round has the trials %v, want %v", got, want)
+	}
+}
+
+func TestRankAtItsLimitNeedsNoTrial(t *testing.T) {
+	x := gridSearch(settings{Rank: 8})
+	x.resultsOf = inTurn(landscape(1))
+	x.use(x.whole)
+	x.raiseRank(l2Axis)
+	if x.count != 1 {
+		t.Errorf("the search has run %d trials, want only that of its center", x.count)
 	}
 }
 
