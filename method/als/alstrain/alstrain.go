@@ -11,8 +11,8 @@
 // length is called their width.
 //
 // users.go solves the users, items.go improves the items, and gram.go sums their Gram matrix. workers.go is the
-// trainer's side of a round, and state.go the range's side. search.go has the hyperparameter search, and tuning.go
-// divides its trials among the trainers.
+// trainer's side of a round, state.go the range's side, and format.go the precision of what they exchange. search.go has
+// the hyperparameter search, and tuning.go divides its trials among the trainers.
 package alstrain
 
 import (

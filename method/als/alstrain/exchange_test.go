@@ -63,7 +63,7 @@ func TestSuccessorsExchangeOnlyTheirItems(t *testing.T) {
 		}
 		return e
 	})
-	j := parseJob(t, "rank: 5, l2: 2, alpha: 3, passes: 2")
+	j := parseJob(t, "rank: 5, l2: 10, alpha: 30, passes: 2")
 	team, c := newCluster(t, j, log, nil), newCluster(t, j, log, nil)
 	config := *c.workers.host.Config()
 	config.Memory, config.TempDir = noMemory{}, t.TempDir()
@@ -100,6 +100,78 @@ func TestSuccessorsExchangeOnlyTheirItems(t *testing.T) {
 	_, got := c.finish()
 	if _, want := team.finish(); !reflect.DeepEqual(got, want) {
 		t.Error("the saved users differ")
+	}
+}
+
+// A sum of workers must be rounded alike, whether their trainer or a range has added them.
+func TestSameItemsWithAnyTeams(t *testing.T) {
+	log := newEventLog(7, 60, 20, 600)
+	j := parseJob(t, "rank: 5, l2: 10, alpha: 10, passes: 2", "run.workers=5")
+	want := newCluster(t, j, log, nil).train().items()
+	for _, teams := range [][][]int{{{0}, {1}, {2}, {3}, {4}}, {{4}, {2, 3}, {0, 1}}} {
+		c := newCluster(t, j, log, nil)
+		for round := range param.Round(2 * roundsPerEpoch) {
+			for _, team := range teams {
+				c.push(c.contribute(c.newTrainer(*c.workers.host.Config()), round, team...))
+			}
+		}
+		if !mat.Equal(c.items(), want) {
+			t.Errorf("the teams %v give other items than one team of all workers", teams)
+		}
+	}
+}
+
+// The products and the second gradient have half the words. Most items take one step, so their last products are 0.
+func TestPushesAreShort(t *testing.T) {
+	c := newCluster(t, parseJob(t, "rank: 16, l2: 10, alpha: 2, passes: 2", "run.ranges=1"), newEventLog(7, 300, 200, 3000), nil)
+	for round, words := range []int{16 + 1, 8, 8, 8, 8, 8} {
+		pushes := c.contribute(c.workers, param.Round(round), 0, 1, 2)
+		rows, items := pushes[0].Change, len(pushes[0].Offsets)
+		if round%roundsPerEpoch == 0 {
+			rows = rows[:len(rows)-c.workers.sumWords()]
+		}
+		if len(rows) != items*words {
+			t.Fatalf("round %d has %d words for %d items, want %d for each", round, len(rows), items, words)
+		}
+		moving := len(slices.DeleteFunc(slices.Clone(buffer.View[uint32](rows)), func(word uint32) bool { return word == 0 })) / words
+		if round == 5 && (moving == 0 || moving > items/2) {
+			t.Errorf("%d of %d items take a second step", moving, items)
+		}
+		c.push(pushes)
+	}
+}
+
+// With more factors than items, only the penalty bounds how much the preconditioner magnifies rounding errors.
+func TestWeakPenaltyKeepsGradientsExact(t *testing.T) {
+	log := newEventLog(8, 100, 12, 500)
+	c := newCluster(t, parseJob(t, "rank: 16, l2: 1e-6, alpha: 5, passes: 6"), log, nil).train()
+	tallies := c.ranges[0].Tallies()
+	if loss := tallies[5].Loss - tallies[4].Loss; !(loss < 0.01) {
+		t.Errorf("the loss is %g, although the vectors can fit all events", loss)
+	}
+}
+
+func TestPartsOfATile(t *testing.T) {
+	var all, got, want tile
+	add := func(to *tile, user, item uint32, weight float32) {
+		to.users = append(to.users, user)
+		to.items = append(to.items, item)
+		to.weights = append(to.weights, weight)
+	}
+	rows := []uint32{0, noRow, 1}
+	for user := range uint32(2*partPairs + 5) {
+		add(&all, user, user%3, float32(user))
+		if rows[user%3] != noRow {
+			add(&want, user, rows[user%3], float32(user))
+		}
+	}
+	all.eachPart(rows, func(part tile) {
+		for j, user := range part.users {
+			add(&got, user, part.items[j], part.weights[j])
+		}
+	})
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("the parts have %d pairs, which are not the %d expected ones", len(got.users), len(want.users))
 	}
 }
 

@@ -2,8 +2,10 @@ package alstrain
 
 import (
 	"cmp"
+	"math"
 	"runtime"
 	"slices"
+	"sync"
 	"unsafe"
 
 	"parley/internal/linalg"
@@ -145,40 +147,88 @@ func (g *group) prepare(config *trainer.Config, o settings, c *chunking) error {
 	return nil
 }
 
-// sumProducts sums addItemProducts over a team's groups, given the vectors of a set that includes their items. It stores
-// each item's result in dst(item), which may be nil. It works on one chunk of items at a time, so that no group needs a
-// matrix of its own.
-func (c *chunking) sumProducts(dst func(item uint32) []float32, team []*group, set *itemSet, vectors []float32, target float32) {
+// sumProducts sums addItemProducts over a team's groups, given the pulled rows of a set that includes their items. It
+// encodes each item's result in dst(item), unless that is nil. It works on one chunk of items at a time, so that no group
+// needs a matrix of its own.
+func (c *chunking) sumProducts(dst func(item uint32) []float32, team []*group, set *itemSet, pulled []float32, t task) {
 	width := c.width
-	parallel.Do(len(c.chunks), len(vectors)+width*len(team[0].extra), func(i int) {
-		items := c.chunks[i]
-		if !slices.ContainsFunc(items, set.has) {
+	parallel.Do(len(c.chunks), len(pulled)+width*len(team[0].extra), func(i int) {
+		chunk := c.chunks[i]
+		p := borrow(len(chunk) * width)
+		defer blockPool.Put(p)
+		var items []uint32 // those that have a row in p
+		rows := slices.Repeat([]uint32{noRow}, len(chunk))
+		for j, item := range chunk {
+			if !set.has(item) {
+				continue
+			}
+			own := row(*p, len(items), width)
+			t.pulled.decode(own, row(pulled, set.row(item), t.pulled.words()))
+			if t.target == 0 && !slices.ContainsFunc(own, func(x float32) bool { return x != 0 }) {
+				clear(dst(item)) // the item has settled
+				continue
+			}
+			rows[j] = uint32(len(items))
+			items = append(items, item)
+		}
+		if len(items) == 0 {
 			return
 		}
-		p := borrow(len(items) * width)
-		defer blockPool.Put(p)
-		rows := make([]uint32, len(items)) // no pair reads the vector of an item outside the set, so any row will do
-		for j, item := range items {
-			if set.has(item) {
-				rows[j] = uint32(set.row(item))
-			}
-		}
-		linalg.Table{Data: vectors, Width: width}.Gather(*p, rows)
+
 		sum := sumOver(team, func(g *group) *[]float32 {
-			q := borrow(len(*p))
+			q := borrow(len(items) * width)
 			clear(*q)
-			addItemProducts(*q, *p, g.vectors, width, g.tiles[i], target)
+			add := func(pairs tile) { addItemProducts(*q, *p, g.vectors, width, pairs, t.target) }
+			if len(items) == len(chunk) {
+				add(g.tiles[i])
+			} else {
+				g.tiles[i].eachPart(rows, add)
+			}
+			t.pushed.round(*q)
 			return q
 		}, func(left, right *[]float32) *[]float32 {
 			linalg.AddTo(*left, *right)
+			t.pushed.round(*left)
 			blockPool.Put(right)
 			return left
 		})
 		defer blockPool.Put(sum)
 		for j, item := range items {
-			copy(dst(item), row(*sum, j, width))
+			if own := dst(item); own != nil {
+				t.pushed.encode(own, row(*sum, j, width))
+			}
 		}
 	})
+}
+
+// noRow marks an item whose pairs eachPart leaves out.
+const noRow = math.MaxUint32
+
+// partPairs is the most pairs that eachPart copies at a time.
+const partPairs = 2048
+
+var partPool = sync.Pool{New: func() any {
+	return &tile{make([]uint32, partPairs), make([]uint32, partPairs), make([]float32, partPairs)}
+}}
+
+// eachPart visits the pairs of a tile in their order, a part at a time. It replaces each item by rows[item], and leaves
+// out the pairs for which that is noRow.
+func (t tile) eachPart(rows []uint32, visit func(tile)) {
+	part := partPool.Get().(*tile)
+	defer partPool.Put(part)
+	for lo := 0; lo < len(t.users); lo += partPairs {
+		n := 0
+		for j := lo; j < min(len(t.users), lo+partPairs); j++ {
+			at := rows[t.items[j]]
+			part.users[n] = t.users[j]
+			part.items[n] = at
+			part.weights[n] = t.weights[j]
+			if at != noRow { // copying every pair and counting some needs no branch
+				n++
+			}
+		}
+		visit(tile{part.users[:n], part.items[:n], part.weights[:n]})
+	}
 }
 
 // sumOver adds up of(g) for a team's groups, in the order of the binary tree of param.WorkerTeam. Ranges use the same

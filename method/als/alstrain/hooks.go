@@ -90,12 +90,12 @@ func (Hooks) Shape(given *job.Job, train *plan.Manifest) (*job.Job, []choice.Dec
 	return &j, decisions
 }
 
-// EpochCost implements choice.CostEstimator. In each round a trainer pulls and pushes a vector for each of its items.
+// EpochCost implements choice.CostEstimator. A trainer pulls and pushes vectors for each of its items.
 func (Hooks) EpochCost(p *plan.Plan, senderRows int64) choice.EpochCost {
 	const eventNanos, itemNanos = 1.5, 0.5 // for each element of a vector, and for each of a matrix of rank² elements
 	rank, items := float64(padded(p.Job.Model.Rank)), float64(p.Train.Columns)
 	return choice.EpochCost{Nanos: rank * (float64(float64(p.TrainRows)*eventNanos) + float64(items*rank*itemNanos)),
-		Bytes: roundsPerEpoch * 2 * 4 * rank * min(items, float64(senderRows))}
+		Bytes: float64(settingsOf(p.Job).epochBytes()) * min(items, float64(senderRows))}
 }
 
 const ndcg = "ndcg_at_10"

@@ -13,6 +13,11 @@ import (
 // the same way. On a quadratic, any factor between 0 and 2 still lowers the loss.
 const overRelaxation = 1.7
 
+// An item has settled, and takes no second step in its epoch, if that could gain at most settledShare of what the first has
+// gained. The Hessian of an item with few events is close to the preconditioner, so this holds for most. The direction and
+// the product of a settled item are 0, which takes neither computing nor, with wire.Masked, traffic.
+const settledShare = 0.05
+
 // sums are the float64 totals that workers push in the first round of an epoch, besides the items' gradients.
 type sums struct {
 	users square // XᵀX, the Gram matrix of the user vectors, in the basis of whitenedItems
@@ -39,7 +44,7 @@ func (s *sums) add(other *sums) *sums {
 	return s
 }
 
-// progress is the solver's state that a range sends to the trainers in each round. It is the same on all ranges.
+// progress is the part of the solver's state that is the same on all ranges, and that the trainers need.
 type progress struct {
 	done bool
 	// userBasis converts user vectors from the basis of whitenedItems to one in which XᵀX + l2·I is the identity. That
@@ -104,11 +109,14 @@ func (s *itemSolver) Memory() record.Fields {
 		s.vectors, s.residuals, s.directions, []float64(s.modelBasis), s.anchors}
 }
 
+// Attachment returns the rows that the round's products begin with, and then the progress. Its userBasis is in
+// float32, to which transform rounds it anyway.
 func (s *itemSolver) Attachment() [][]float32 {
+	rows := s.directions
 	if s.step == 0 {
-		return [][]float32{s.vectors, s.progress.fields().Append(nil)}
+		rows = s.vectors
 	}
-	return [][]float32{s.directions, s.progress.fields().Append(nil)}
+	return [][]float32{rows, record.Fields{&s.done, linalg.Singles(s.userBasis)}.Append(nil)}
 }
 
 // Sums returns the layout of a round's pushes: one vector per item, and in an epoch's first round the sums. In the
@@ -184,7 +192,13 @@ func (s *itemSolver) descend(products []float32) {
 		for i := lo / width; i < hi/width; i++ {
 			r, p := row(s.residuals, i, width), row(s.directions, i, width)
 			linalg.Add(q, p, row(products, i, width))
-			conjugateStep(row(s.vectors, i, width), r, p, q, linalg.DotSingles(r, r), relaxation)
+			rr := linalg.DotSingles(r, r)
+			length, next := conjugateStep(row(s.vectors, i, width), r, p, q, rr, relaxation)
+			// The step has gained length·rr. The Hessian is at least the identity, so at most next is left to gain.
+			if next <= settledShare*float64(length)*rr {
+				clear(r)
+				clear(p)
+			}
 		}
 	})
 }

@@ -70,7 +70,7 @@ func (n *naive) loss(users, items *mat.Dense) float64 {
 }
 
 // descend returns the items after two steps of conjugate gradients, which the Hessian of an item without events
-// preconditions. The whole move is multiplied by relaxation.
+// preconditions. The whole move is multiplied by relaxation. An item that has settled takes no second step.
 func (n *naive) descend(t *testing.T, users, items *mat.Dense, relaxation float64) *mat.Dense {
 	count, rank := items.Dims()
 	shared, result := product(users.T(), users), mat.DenseCopyOf(items)
@@ -92,6 +92,9 @@ func (n *naive) descend(t *testing.T, users, items *mat.Dense, relaxation float6
 			y.AddScaledVec(y, relaxation*length, &p)
 			r.AddScaledVec(r, -length, &q)
 			check(t, z.SolveVec(shared, r))
+			if mat.Dot(r, &z) <= settledShare*length*before {
+				break
+			}
 			p.AddScaledVec(&z, mat.Dot(r, &z)/before, &p)
 		}
 	}

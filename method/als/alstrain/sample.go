@@ -166,7 +166,7 @@ func (s *itemSolver) whitened(dst []float32) *whitenedItems {
 	return whiten(s.settings, s.subtreeGram(s.vectors).mirror(), everyItem(len(s.start.popularity)), dst, s.vectors)
 }
 
-// fit trains a model in memory, by the same rounds as a job with one worker and one range.
+// fit trains a model in memory, by the same rounds as a job with one worker and one range, but without its rounding.
 func fit(ctx context.Context, o settings, g *group, chunks *chunking) *itemSolver {
 	items := newItemSolver(o, 0, len(chunks.places))
 	pulled, pushed := make([]float32, len(items.vectors)), make([]float32, len(items.vectors))
@@ -175,12 +175,12 @@ func fit(ctx context.Context, o settings, g *group, chunks *chunking) *itemSolve
 		if items.step == 1 {
 			transform(g.vectors, g.vectors, items.userBasis)
 		}
+		rows := items.directions
 		if items.step == 0 {
 			items.sums = items.whitened(pulled).solveUsers(g, trainingTolerance)
-			chunks.sumProducts(dst, []*group{g}, all, pulled, 1)
-		} else {
-			chunks.sumProducts(dst, []*group{g}, all, items.directions, 0)
+			rows = pulled
 		}
+		chunks.sumProducts(dst, []*group{g}, all, rows, o.exactTask(round))
 		items.Step(round, pushed)
 	}
 	return items

@@ -201,12 +201,12 @@ func (c *cluster) train() *cluster {
 	return c
 }
 
-// The users of an epoch are close to the exact ones. Given these, the items are exactly those of the naive steps, up to
-// a rotation, which their products with each other do not show.
+// The users of an epoch are close to the exact ones. Given these, the items are those of the naive steps, up to the
+// rounding to bfloat16, and up to a rotation, which their products with each other do not show.
 func TestEpochsAreThoseOfANaiveTrainer(t *testing.T) {
 	const epochs = 4
 	log := newEventLog(1, blockRows+50, 32, 1500)
-	for _, model := range []string{"rank: 2, l2: 1, alpha: 6, confidence: binary", "rank: 5, l2: 3, alpha: 4, confidence: log", "rank: 18, l2: 0.5, alpha: 2"} {
+	for _, model := range []string{"rank: 2, l2: 1, alpha: 6, confidence: binary", "rank: 5, l2: 10, alpha: 4, confidence: log", "rank: 18, l2: 0.5, alpha: 2"} {
 		c := newCluster(t, parseJob(t, model+", passes: 4", "run.workers=1"), log, nil)
 		n := newNaive(c.workers.settings, log.sums(everyRow))
 		for epoch := range epochs {
@@ -228,7 +228,7 @@ func TestEpochsAreThoseOfANaiveTrainer(t *testing.T) {
 			}
 			users, items = balanced(t, users, items)
 			got, want := c.items(), n.descend(t, users, items, relaxation)
-			if miss := distance(product(got, got.T()), product(want, want.T())); !(miss < 1e-4) {
+			if miss := distance(product(got, got.T()), product(want, want.T())); !(miss < 5e-3) {
 				t.Fatalf("%s: after epoch %d the items differ from the naive ones by %.2g", model, epoch, miss)
 			}
 		}
@@ -291,11 +291,11 @@ func TestSameItemsOnAnyRangesAndInTheSearch(t *testing.T) {
 	if c := train("run.workers=1", "run.ranges=5"); len(c.ranges) != 5 || !mat.Equal(c.items(), want) {
 		t.Errorf("%d ranges give other items", len(c.ranges))
 	}
-	if got := fit(t.Context(), w.settings, w.groups[0], w.chunking); !mat.Equal(matrixOf(got.vectors, w.Rank), want) {
-		t.Error("the search gets other items")
-	}
-	if got := train("run.workers=7").items(); distance(product(got, got.T()), product(want, want.T())) > 1e-4 {
-		t.Error("7 workers give other items, beyond rounding errors")
+	searched := matrixOf(fit(t.Context(), w.settings, w.groups[0], w.chunking).vectors, w.Rank)
+	for name, got := range map[string]*mat.Dense{"the search": searched, "7 workers": train("run.workers=7").items()} {
+		if miss := distance(product(got, got.T()), product(want, want.T())); !(miss < 1e-2) {
+			t.Errorf("the items of %s differ by %.2g, which is beyond rounding errors", name, miss)
+		}
 	}
 	if mat.EqualApprox(train("run.workers=1", "run.seed=9").items(), want, 1e-3) {
 		t.Error("the seed has no effect")

@@ -13,6 +13,7 @@ import (
 	"parley/internal/net/exchange"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/storage/record"
 	"parley/trainer"
 )
 
@@ -96,7 +97,7 @@ type workers struct {
 	host    *trainer.Host
 	present []*group  // the groups of the workers in this round
 	set     *itemSet  // their items
-	pulled  []float32 // a row for each item of set
+	pulled  []float32 // a row for each item of set, in the format of the round's task
 	memory  *arena    // of pulled
 	// These are only for the first round of an epoch. items is nil until a team has whitened pulled.
 	gram    square
@@ -115,12 +116,18 @@ func (w *workers) Resume(trainer.Assignment) error { return nil }
 
 // Read implements trainer.FullBatch.
 func (w *workers) Read(front *trainer.Worker) (done bool, err error) {
+	basis := make([]float32, len(w.userBasis))
+	fields := record.Fields{&w.done}
+	if w.Round%roundsPerEpoch > 0 {
+		fields = append(fields, basis)
+	}
 	shares := make([][]float32, len(w.Plan.Ranges))
 	for id := range shares {
-		if shares[id], err = w.fields().Cut(front.Attachment(param.RangeID(id))); err != nil {
+		if shares[id], err = fields.Cut(front.Attachment(param.RangeID(id))); err != nil {
 			return false, param.Errorf(param.Invalid, "range %d: %w", id, err)
 		}
 	}
+	w.userBasis = linalg.AppendDoubles(w.userBasis[:0], basis)
 	w.items = nil
 	if w.Round%roundsPerEpoch == 0 && !w.done {
 		w.gram, err = w.joinShares(w.Plan, shares)
@@ -174,10 +181,11 @@ func (w *workers) Chunks(first trainer.Assignment) (chunks []trainer.Chunk, err 
 	if w.Round%roundsPerEpoch > 0 {
 		first.Compute(func() { err = w.catchUp(first) })
 	}
+	words := w.task(w.Round).pulled.words()
 	for _, id := range w.Plan.RangesFor(first.Worker()) {
 		offsets, at := w.set.within(w.itemsIn(w.Plan.Ranges[id]))
-		for some := range slices.Chunk(offsets, max(1, pullFloats/width)) {
-			chunks = append(chunks, trainer.Chunk{Range: id, Offsets: some, Dst: w.pulled[at*width:][:len(some)*width]})
+		for some := range slices.Chunk(offsets, max(1, pullFloats/words)) {
+			chunks = append(chunks, trainer.Chunk{Range: id, Offsets: some, Dst: w.pulled[at*words:][:len(some)*words]})
 			at += len(some)
 		}
 	}
@@ -268,7 +276,7 @@ func (w *workers) gradients(team []*group) *trainer.Contribution {
 		w.items = whiten(w.settings, w.gram, w.set, w.pulled, w.pulled)
 	}
 	total := sumOver(team, func(g *group) *sums { return w.solve(w.items, g) }, (*sums).add)
-	c := w.contribution(team, 1)
+	c := w.contribution(team)
 	c.Loss = total.loss
 	if w.Round == 0 {
 		// Omit the penalty of the initial vectors, whose length is arbitrary.
@@ -302,18 +310,20 @@ func (w *workers) products(team []*group) *trainer.Contribution {
 			g.rotated = true
 		}
 	}
-	return w.contribution(team, 0)
+	return w.contribution(team)
 }
 
 // contribution runs sumProducts on the pulled vectors, and returns the team's items as one part for each range.
-func (w *workers) contribution(team []*group, target float32) *trainer.Contribution {
-	c, width, own := new(trainer.Contribution), w.width(), w.itemsOf(team)
+func (w *workers) contribution(team []*group) *trainer.Contribution {
+	c, own := new(trainer.Contribution), w.itemsOf(team)
+	t := w.task(w.Round)
+	words := t.pushed.words()
 	var firsts []int
 	for _, r := range w.Plan.Ranges {
 		offsets, first := own.within(w.itemsIn(r))
 		c.Offsets, firsts = append(c.Offsets, offsets), append(firsts, first)
-		part := w.buffers.Get(len(offsets)*(width+1) + w.sumWords() + 2*len(w.cross)) // with room for what gradients appends
-		c.Parts = append(c.Parts, part[:len(offsets)*width])
+		part := w.buffers.Get(len(offsets)*(w.width()+1) + w.sumWords() + 2*len(w.cross)) // with room for what gradients appends
+		c.Parts = append(c.Parts, part[:len(offsets)*words])
 	}
 	c.Refs = exchange.NewRefs(len(c.Parts), func() {
 		for _, part := range slices.Backward(c.Parts) { // so that each range gets its buffer again
@@ -326,7 +336,7 @@ func (w *workers) contribution(team []*group, target float32) *trainer.Contribut
 		}
 		at := own.row(item)
 		next, _ := slices.BinarySearch(firsts, at+1)
-		return row(c.Parts[next-1], at-firsts[next-1], width)
-	}, team, w.set, w.pulled, target)
+		return row(c.Parts[next-1], at-firsts[next-1], words)
+	}, team, w.set, w.pulled, t)
 	return c
 }
