@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"parley/internal/linalg"
 	"parley/internal/rows/table"
 )
 
@@ -226,6 +227,10 @@ func (c *columnCursor) missing(dst *table.Column, rows int) {
 
 // gather sets dst to the values of the cursor's next cells, with 0 for nulls.
 func gather[T number](dst []float64, c *columnCursor, values []T) {
+	if singles, ok := any(values).([]float32); ok && c.vector.index == nil {
+		linalg.AppendDoubles(dst[:0], singles[c.first:][:len(dst)])
+		return
+	}
 	if c.vector.index == nil {
 		for i, x := range values[c.first:][:len(dst)] {
 			dst[i] = float64(x)

@@ -1,14 +1,16 @@
 package columnar
 
 import (
-	"bytes"
 	"cmp"
 	"math"
 	"runtime"
 	"slices"
+	"sync"
 
 	"github.com/parquet-go/parquet-go/encoding"
 	"github.com/parquet-go/parquet-go/format"
+
+	"parley/internal/linalg/buffer"
 )
 
 // MemoryLimit returns the bytes that the process may use, or 0 if that is unknown. A program may replace it before it
@@ -34,11 +36,21 @@ type pageCursor struct {
 	// the last page had none.
 	dictionary *parquetValues
 
-	start              int64 // the row of the vector's first cell
-	pageStart, pageEnd int64 // the rows of the last page, of which the vector may have only a part
-	keptValues         []byte
-	keptIndex          []int32
+	start              int64      // the row of the vector's first cell
+	pageStart, pageEnd int64      // the rows of the last page, of which the vector may have only a part
+	kept               *keptCells // nil until keepNext needs it
 }
+
+// keptCells is the memory of a vector that was copied out of its page.
+type keptCells struct {
+	values []byte
+	index  []int32
+}
+
+var keptCellsPool = sync.Pool{New: func() any { return new(keptCells) }}
+
+// manyColumns is the number of requested columns from which their page buffers exceed the processor's cache.
+const manyColumns = 100
 
 // seek moves forward to the current row of a source. At the start of a window, the vector then has a whole window or
 // the rest of its page, so windows do not depend on the memory.
@@ -61,7 +73,17 @@ func (c *pageCursor) seek(s *parquetSource) error {
 	}
 	c.first = int(s.row - c.start)
 	// OpenBounded has a limit of its own, against which a page must count only once.
-	if !decodes || s.f.in.bound > 0 || c.pages.size() <= s.columnBytes {
+	if !decodes || s.f.in.bound > 0 {
+		return nil
+	}
+	// The buffers of a page are several times as large as its values. After a column's last page they are not needed
+	// again, so in a wide table they pass on to the next column. The room is for the values and for an index.
+	size := fixedSize(c.pages.column)
+	room := c.left() * (size + indexBytes)
+	if s.wanted >= manyColumns && c.pageEnd == s.rows && size > 0 && room <= s.columnBytes {
+		return c.keepNext(c.left(), room)
+	}
+	if c.pages.size() <= s.columnBytes {
 		return nil
 	}
 	c.pages.skips = true
@@ -90,6 +112,9 @@ func (c *pageCursor) nextPage() error {
 	return nil
 }
 
+// indexBytes is the size of an element of cellVector.index.
+const indexBytes = 4
+
 // keepNext copies as many of the page's next rows as fit into room bytes, but at least leastRows, and releases the page.
 // Texts stay where they are, unless they fit as a whole.
 func (c *pageCursor) keepNext(leastRows, room int) (err error) {
@@ -101,25 +126,33 @@ func (c *pageCursor) keepNext(leastRows, room int) (err error) {
 	if p.column.Type.V == format.ByteArray && len(data) > room {
 		return nil
 	}
-	const indexBytes = 4
+	if c.kept == nil {
+		c.kept = keptCellsPool.Get().(*keptCells)
+	}
+	k := c.kept
 	rows := min(c.left(), max(leastRows, room/(size+indexBytes)))
-	if !whole && v.index == nil {
+	switch {
+	case !whole && v.index == nil:
 		rows = min(c.left(), max(leastRows, room/size))
-		c.keptValues = append(c.keptValues[:0], data[c.first*size:][:rows*size]...)
-	} else {
-		c.keptIndex = slices.Grow(c.keptIndex[:0], rows)
-		for i := range rows {
-			c.keptIndex = append(c.keptIndex, int32(v.at(c.first+i)))
+		k.values = append(k.values[:0], data[c.first*size:][:rows*size]...)
+	case !whole && len(p.page.places) == p.page.cells && (size == 4 || size == 8): // no cell is null
+		rows = min(c.left(), max(leastRows, room/size))
+		k.values = lookUpValues(k.values, data, size, v.index[c.first:][:rows])
+		v.index, v.dictionary = nil, false
+	default:
+		k.index = buffer.Resize(k.index, rows)
+		for i := range k.index {
+			k.index[i] = int32(v.at(c.first + i))
 		}
-		if v.index = c.keptIndex; whole {
-			c.keptValues = bytes.Clone(data)
+		if v.index = k.index; whole {
+			k.values = append(k.values[:0], data...)
 		} else {
-			c.keptValues, v.dictionary = gatherValues(c.keptValues, data, size, v.index), false
+			k.values, v.dictionary = gatherValues(k.values, data, size, v.index), false
 		}
 	}
-	values := encoding.ByteArrayValues(c.keptValues, slices.Clone(offsets))
+	values := encoding.ByteArrayValues(k.values, slices.Clone(offsets))
 	if p.column.Type.V != format.ByteArray {
-		if values, err = p.decoder.decodePlain(format.Plain, p.column, c.keptValues, 0); err != nil {
+		if values, err = p.decoder.decodePlain(format.Plain, p.column, k.values, 0); err != nil {
 			return err
 		}
 	}
@@ -127,6 +160,24 @@ func (c *pageCursor) keepNext(leastRows, room int) (err error) {
 	c.start, c.first = c.start+int64(c.first), 0
 	p.release()
 	return nil
+}
+
+// lookUpValues overwrites dst with the dictionary's values at some positions. size is the bytes of a value, 4 or 8.
+func lookUpValues(dst, dictionary []byte, size int, positions []int32) []byte {
+	dst = buffer.Resize(dst, size*len(positions))
+	if size == 4 {
+		lookUp(buffer.View[uint32](dst), buffer.View[uint32](dictionary), positions)
+	} else {
+		lookUp(buffer.View[uint64](dst), buffer.View[uint64](dictionary), positions)
+	}
+	return dst
+}
+
+func lookUp[T uint32 | uint64](dst, dictionary []T, positions []int32) {
+	dst = dst[:len(positions)]
+	for i, at := range positions {
+		dst[i] = dictionary[at]
+	}
 }
 
 // gatherValues overwrites dst with the values of so many bytes that a cellVector.index refers to, and makes the index

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -68,6 +69,70 @@ func TestColumnsBeyondTheirMemory(t *testing.T) {
 			if got, held := read(9*share, setUp); !slices.Equal(got, want) || held > share {
 				t.Errorf("%s in %d bytes: the same cells: %v; a column held %d bytes", name, share, slices.Equal(got, want), held)
 			}
+		}
+	}
+}
+
+// The columns of a wide table keep only their values, which are those that they give when fewer are read.
+func TestManyColumns(t *testing.T) {
+	const rows = 600
+	kinds := []struct {
+		of  any
+		tag string
+	}{{float32(0), ""}, {float32(0), ",dict"}, {float64(0), ",dict"}, {int64(0), ",dict,optional"}, {int32(0), ",dict"}}
+	var fields []reflect.StructField
+	for i := range manyColumns + 3 {
+		k := kinds[i%len(kinds)]
+		fields = append(fields, reflect.StructField{Name: fmt.Sprint("C", i), Type: reflect.TypeOf(k.of),
+			Tag: reflect.StructTag(fmt.Sprintf("parquet:%q", k.tag))})
+	}
+	var out bytes.Buffer
+	r, row := rand.New(rand.NewPCG(1, 3)), reflect.New(reflect.StructOf(fields)).Elem()
+	w := parquet.NewWriter(&out, parquet.SchemaOf(row.Interface()), parquet.MaxRowsPerRowGroup(400))
+	for range rows {
+		for i, f := range fields {
+			x := r.IntN([]int{3, 5000}[i%2]) * min(1, r.IntN(30)) // 0 is null in an optional column
+			row.Field(i).Set(reflect.ValueOf(x).Convert(f.Type))
+		}
+		if err := w.Write(row.Interface()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := w.Close(); err != nil {
+		t.Fatal(err)
+	}
+	read := func(want []int, setUp func(*File)) (columns [][]string) {
+		f := formats[1].reopen(t, out.Bytes())
+		defer f.Close()
+		setUp(f)
+		columns = make([][]string, len(want))
+		for b := new(table.Batch); ; {
+			if err := f.NextTable(b, want); errors.Is(err, io.EOF) {
+				return columns
+			} else if err != nil {
+				t.Fatal(err)
+			}
+			b.Expand()
+			for i := range b.Columns {
+				for row := range b.Rows {
+					columns[i] = append(columns[i], string(b.Columns[i].AppendText(nil, row)))
+				}
+			}
+			holdsPage := func(p *pageReader) bool { return p.pageBuffers != nil }
+			s, ok := f.src.(*parquetSource)
+			if ok && len(want) >= manyColumns && slices.ContainsFunc(s.readers, holdsPage) {
+				t.Fatal("a column holds its page")
+			}
+		}
+	}
+	for name, setUp := range map[string]func(*File){
+		"codes": func(f *File) { f.KeepCodes(150) },
+		"runs":  func(f *File) { f.Only([]Run{{5, 9}, {300, 420}, {599, 600}}) },
+	} {
+		all := table.FirstColumns(len(fields))
+		want := slices.Concat(read(all[:50], setUp), read(all[50:], setUp))
+		if got := read(all, setUp); !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: the cells differ", name)
 		}
 	}
 }

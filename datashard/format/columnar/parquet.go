@@ -30,6 +30,7 @@ type parquetSource struct {
 	readers   []*pageReader       // all that are open
 
 	pageBytes, columnBytes int // the pageBudget, and the share of each requested column
+	wanted                 int // the number of requested columns
 }
 
 // parquetColumn is a top-level column.
@@ -148,11 +149,17 @@ func (s *parquetSource) left() (int, error) {
 
 func (s *parquetSource) cursors(want []int) (_ []*columnCursor, err error) {
 	cursors := make([]*columnCursor, len(want))
-	s.columnBytes = s.pageBytes / max(1, len(want))
+	s.shareMemory(want)
 	for i := 0; i < len(want) && err == nil; i++ {
 		cursors[i], err = s.cursor(want[i])
 	}
 	return cursors, err
+}
+
+// shareMemory divides the pageBudget among the requested columns.
+func (s *parquetSource) shareMemory(want []int) {
+	s.wanted = len(want)
+	s.columnBytes = s.pageBytes / max(1, len(want))
 }
 
 // cursor returns the cursor of a column at the current row.
@@ -221,6 +228,11 @@ func (s *parquetSource) advance(rows int) { s.row += int64(rows) }
 
 // close releases the columns of the current group.
 func (s *parquetSource) close() {
+	for _, c := range s.open {
+		if c != nil && c.kept != nil {
+			keptCellsPool.Put(c.kept)
+		}
+	}
 	clear(s.open)
 	for _, p := range s.readers {
 		p.release()

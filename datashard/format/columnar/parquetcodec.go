@@ -28,8 +28,10 @@ var codecs = map[format.CompressionCodec]func(dst, src []byte) (int, error){
 
 // decompress decompresses a page's data to exactly size bytes, reusing dst if it is large enough.
 func decompress(codec format.CompressionCodec, dst, src []byte, size int) ([]byte, error) {
-	if cap(dst) < size {
-		dst = make([]byte, size)
+	// The decoder of dictionary indices copies its input unless it may read so many bytes beyond the end.
+	const padding = 16
+	if cap(dst) < size+padding {
+		dst = make([]byte, size+padding)
 	}
 	dst = dst[:size]
 	if size == 0 { // some writers store no compressed data for an empty page

@@ -179,7 +179,8 @@ func (d *pageDecoder) dictionaryIndices(data []byte, n, size int) ([]int32, erro
 	if err != nil {
 		return nil, err
 	}
-	d.places, err = new(rle.DictionaryEncoding).DecodeInt32(d.places[:0], held)
+	// Runs are padded to groups of eight. Without room for all, the decoder would grow the slice many times.
+	d.places, err = new(rle.DictionaryEncoding).DecodeInt32(slices.Grow(d.places[:0], n+7), held)
 	if err == nil && len(d.places) < n {
 		err = corruptf("a page has %d values, expected %d", len(d.places), n)
 	}

@@ -66,8 +66,8 @@ func (s *runSource) cursors(want []int) ([]*columnCursor, error) {
 // skipPages moves columns to the pages that have the current row, at which a run of some length begins. Nested columns
 // are left to listCursor.seek, since the headers of their pages do not count rows.
 func (s *parquetSource) skipPages(want []int, length, ahead int64) error {
-	const concurrent = 16 // on a remote file, each page costs the latency of a request
-	var flat []*pageCursor
+	s.shareMemory(want)
+	var flat []*pageCursor // those that lack the row
 	for _, i := range slices.Compact(slices.Sorted(slices.Values(want))) {
 		if s.f.schema.Fields[i].Unsupported {
 			continue
@@ -78,16 +78,34 @@ func (s *parquetSource) skipPages(want []int, length, ahead int64) error {
 			}
 			s.open[i].pages.skips = true
 		}
-		flat = append(flat, s.open[i])
+		if s.open[i].pageEnd <= s.row {
+			flat = append(flat, s.open[i])
+		}
 	}
+	// The pages of some columns are decoded before those of the next are fetched, so that these can reuse the buffers.
+	for some := range slices.Chunk(flat, manyColumns) {
+		if err := s.fetchPages(some, length, min(ahead, int64(s.columnBytes/2))); err != nil {
+			return err
+		}
+		for _, c := range some {
+			if err := c.seek(s); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// fetchPages is the part of skipPages that reads from the file, for several columns at a time.
+func (s *parquetSource) fetchPages(columns []*pageCursor, length, ahead int64) error {
+	const concurrent = 16 // on a remote file, each page costs the latency of a request
 	group := panics.NewGroup()
 	group.SetLimit(concurrent)
-	ahead = min(ahead, int64(s.pageBytes/max(1, len(want))/2))
-	for _, c := range flat {
+	for _, c := range columns {
 		group.Go(func() error {
 			in := *s.f.in // its error is not safe for concurrent use
 			c.pages.in = &in
-			if ahead > 0 && c.pageEnd <= s.row {
+			if ahead > 0 {
 				c.jump(&s.meta.RowGroups[s.group].Columns[c.pages.column.leaf], s.row, s.row+length, ahead)
 			}
 			c.walk(s.row, s.row+length, ahead)
@@ -135,7 +153,7 @@ func (c *pageCursor) jump(chunk *parquetChunk, row, to, ahead int64) {
 func (c *pageCursor) walk(row, to, ahead int64) {
 	const smallChunk = 1 << 20
 	p := c.pages
-	if c.pageEnd <= row && p.end-p.at <= min(smallChunk, ahead) {
+	if p.end-p.at <= min(smallChunk, ahead) {
 		p.prefetch(smallChunk)
 	}
 	for c.pageEnd < row && p.at < p.end {
