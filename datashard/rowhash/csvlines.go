@@ -20,24 +20,31 @@ type CSVLines struct {
 	cells     []paddedCell // of all columns
 	long      []byte       // the cells that do not fit into a paddedCell
 	sequence  []uint16     // 0, 1, 2 and so on: the codes of a plain column
-	buffer    []byte       // has room for the longest line
 	formatted table.Column
 
-	// tile has the cells of tileRows rows from tileStart on, row by row. Reading the codes of all columns for a single
-	// row would be slow, since they compete for the same sets of the processor's cache.
-	tile            []uint32
-	rows, tileStart int
+	// Lines are written a tile at a time, column by column. A column's cells are then looked up together, and the
+	// position of a cell does not wait for the cell just before it.
+	lines      [tileRows][]byte
+	rows       int    // of the batch
+	tileStart  int    // the row of lines[0], or -1
+	tileHeight int    // the rows of a tile: at most tileRows
+	room       int    // the bytes that the longest line needs
+	tile       []byte // the memory of lines, unless they are written directly
 
 	// A batch that mostly has plain numbers gains nothing from cells, and they would not fit into the cache. Its lines
-	// are written directly, a tile at a time.
-	direct     *table.Batch // nil for other batches
-	lines      [tileRows][]byte
-	prefetched uint64 // keeps the compiler from removing the reads of prefetch
+	// are written directly.
+	direct      *table.Batch       // nil for other batches
+	directLines [directRows][]byte // the memory of its lines
+	prefetched  uint64             // keeps the compiler from removing the reads of prefetch
 }
 
 // A tile is the part of a batch that is formatted at a time, so that it stays in the processor's cache.
 const (
-	tileRows    = 32
+	tileRows  = 256     // the cache lines at the ends of so many lines fit into the first cache
+	tileBytes = 1 << 20 // bounds the room for a tile's lines, unless a single one needs more
+
+	// Lines that are written directly are long, so their tiles have fewer rows, and take several columns at a time.
+	directRows  = 64
 	tileColumns = 8
 )
 
@@ -82,19 +89,22 @@ func (w *CSVLines) Begin(b *table.Batch) {
 	w.columns, w.cells, w.long = w.columns[:0], w.cells[:0], w.long[:0]
 	w.rows, w.tileStart = b.Rows, -1
 	if w.direct = nil; hasMostlyNumbers(b) {
-		w.direct = b
+		w.direct, w.tileHeight = b, directRows
 		return
 	}
-	room := 0
+	w.room = 0
 	for i := range b.Columns {
 		values, codes := &b.Columns[i], w.sequence
 		if values.Codes != nil {
 			values, codes = values.Values, values.Codes
 		}
 		w.columns = append(w.columns, csvColumn{codes, len(w.cells)})
-		room += w.addCells(w.format(values))
+		w.room += w.addCells(w.format(values))
 	}
-	w.buffer = buffer.Resize(w.buffer, room)
+	// Lines that are an odd number of cache lines apart do not compete for the same sets of the cache.
+	const cacheLine = 64
+	w.room = (w.room+cacheLine-1)/cacheLine*cacheLine | cacheLine
+	w.tileHeight = min(tileRows, max(1, tileBytes/w.room))
 }
 
 func hasMostlyNumbers(b *table.Batch) bool {
@@ -107,26 +117,22 @@ func hasMostlyNumbers(b *table.Batch) bool {
 	return others < len(b.Columns)/4
 }
 
-// directLine returns a row of w.direct, with a comma after each cell.
-func (w *CSVLines) directLine(row int) []byte {
-	if start := row - row%tileRows; start != w.tileStart {
-		w.tileStart = start
-		lines := w.lines[:min(tileRows, w.rows-start)]
-		for i := range lines {
-			lines[i] = lines[i][:0]
-		}
-		for columns := range slices.Chunk(w.direct.Columns, tileColumns) {
-			w.prefetch(columns, start)
-			w.appendColumns(lines, columns, start)
-		}
+// writeDirectly sets lines to the rows of w.direct from start on, with a comma after each cell.
+func (w *CSVLines) writeDirectly(lines [][]byte, start int) {
+	for i := range lines {
+		lines[i] = w.directLines[i][:0]
 	}
-	return w.lines[row-w.tileStart]
+	for columns := range slices.Chunk(w.direct.Columns, tileColumns) {
+		w.prefetch(columns, start)
+		w.appendColumns(lines, columns, start)
+	}
+	copy(w.directLines[:], lines)
 }
 
 // prefetch reads a number from each cache line of a tile, so that the cache misses of several columns overlap.
 func (w *CSVLines) prefetch(columns []table.Column, start int) {
 	for i := range columns {
-		for numbers, row := columns[i].Numbers, start; row < min(len(numbers), start+tileRows); row += 8 {
+		for numbers, row := columns[i].Numbers, start; row < min(len(numbers), start+directRows); row += 8 {
 			w.prefetched ^= math.Float64bits(numbers[row])
 		}
 	}
@@ -186,9 +192,8 @@ func appendBits(lines [][]byte, columns [][]float64) {
 
 // addCells appends to w.cells, and returns the room that any of these cells needs in a line.
 func (w *CSVLines) addCells(cells csvCells) (room int) {
-	const gap = 4 // a cache line; the cells of a row would evict each other if they were a power of two apart
 	first := len(w.cells)
-	w.cells = slices.Grow(w.cells, len(cells.starts)+gap)[:first+len(cells.starts)+gap]
+	w.cells = slices.Grow(w.cells, len(cells.starts))[:first+len(cells.starts)]
 	text := cells.text[:cap(cells.text)]
 	for i, start := range cells.starts {
 		cell, size := &w.cells[first+i], int(cells.ends[i]-start)
@@ -208,89 +213,64 @@ func (w *CSVLines) addCells(cells csvCells) (room int) {
 	return room + paddedBytes
 }
 
-// Line returns a row of the batch of begin, with the given number of empty cells appended. It is valid until the next
+// Line returns a row of the batch of Begin, with the given number of empty cells appended. It is valid until the next
 // call.
 func (w *CSVLines) Line(row, empty int) []byte {
-	var line []byte
-	if w.direct != nil {
-		line = w.directLine(row)
-	} else {
-		line = w.assemble(row)
+	if w.tileStart < 0 || row < w.tileStart || row >= w.tileStart+w.tileHeight {
+		w.tileStart = row
+		lines := w.lines[:min(w.tileHeight, w.rows-row)]
+		if w.direct != nil {
+			w.writeDirectly(lines, row)
+		} else {
+			w.assemble(lines, row)
+		}
 	}
+	line := w.lines[row-w.tileStart]
 	line = line[:max(0, len(line)-1)]
 	for range empty {
 		line = append(line, ',')
 	}
-	line = append(line, '\n')
-	if w.direct == nil {
-		w.buffer = line[:cap(line)]
-	}
-	return line
+	return append(line, '\n')
 }
 
-// assemble returns the cells of a row, with a comma after each.
-func (w *CSVLines) assemble(row int) []byte {
-	line, n := w.buffer, 0
-	for rest := w.cellsOf(row); len(rest) > 0; {
-		var done int
-		done, n = copyPadded(line, n, rest, w.cells)
-		if done == len(rest) {
-			break
-		}
-		cell := w.cells[rest[done]][:]
-		n += copy(line[n:], w.long[binary.LittleEndian.Uint64(cell):][:binary.LittleEndian.Uint64(cell[8:])+1])
-		rest = rest[done+1:]
+// assemble sets lines to the rows from start on, with a comma after each cell.
+func (w *CSVLines) assemble(lines [][]byte, start int) {
+	w.tile = buffer.Resize(w.tile, len(lines)*w.room)
+	var ends [tileRows]int // of the lines so far, in w.tile
+	for i := range lines {
+		ends[i] = i * w.room
 	}
-	return line[:n]
-}
-
-// cellsOf returns the positions of a row's cells in w.cells.
-func (w *CSVLines) cellsOf(row int) []uint32 {
-	width, start := len(w.columns), row-row%tileRows
-	if start != w.tileStart {
-		w.tile, w.tileStart = buffer.Resize(w.tile, width*tileRows), start
-		tile := w.tile
-		for at, c := range w.columns {
-			for _, code := range c.codes[start:min(start+tileRows, w.rows)] {
-				tile[at] = uint32(c.first) + uint32(code)
-				at += width
-			}
+	for _, c := range w.columns {
+		codes, cells := c.codes[start:][:len(lines)], w.cells[c.first:]
+		for i := copyPadded(w.tile, ends[:], codes, cells); i < len(codes); {
+			cell := cells[codes[i]][:]
+			text := w.long[binary.LittleEndian.Uint64(cell):][:binary.LittleEndian.Uint64(cell[8:])+1]
+			ends[i] += copy(w.tile[ends[i]:], text)
+			i++
+			i += copyPadded(w.tile, ends[i:], codes[i:], cells)
 		}
 	}
-	return w.tile[(row-start)*width:][:width]
+	for i := range lines {
+		lines[i] = w.tile[i*w.room : ends[i] : (i+1)*w.room]
+	}
 }
 
-// copyPadded copies the cells of a row to line[n:], up to the first long one. It returns their number, and the new n.
+// copyPadded copies the cell of each code to its line, which ends at that element of ends, and advances the end. It
+// stops at the first long cell, and returns the number of cells before that.
 //
 //go:noinline
-func copyPadded(line []byte, n int, row []uint32, cells []paddedCell) (done, end int) {
-	// Where a cell goes depends on the sizes of those before it. Loading four cells first lets their cache misses
-	// overlap.
-	i := 0
-	for ; i+4 <= len(row); i += 4 {
-		four := (*[4]uint32)(row[i:])
-		a, b, c, d := &cells[four[0]], &cells[four[1]], &cells[four[2]], &cells[four[3]]
-		p, q, r, s := a.size(), b.size(), c.size(), d.size()
-		if p*q*r*s == 0 {
-			break
-		}
-		room := (*[4 * paddedBytes]byte)(line[n:])
-		*(*paddedCell)(room[:]) = *a
-		*(*paddedCell)(room[p:]) = *b
-		*(*paddedCell)(room[p+q:]) = *c
-		*(*paddedCell)(room[p+q+r:]) = *d
-		n += p + q + r + s
-	}
-	for ; i < len(row); i++ {
-		cell := &cells[row[i]]
+func copyPadded(tile []byte, ends []int, codes []uint16, cells []paddedCell) int {
+	ends = ends[:len(codes)]
+	for i, code := range codes {
+		cell, end := &cells[code], ends[i]
 		size := cell.size()
 		if size == 0 {
-			return i, n
+			return i
 		}
-		*(*paddedCell)(line[n : n+paddedBytes : n+paddedBytes]) = *cell
-		n += size
+		*(*paddedCell)(tile[end : end+paddedBytes : end+paddedBytes]) = *cell
+		ends[i] = end + size
 	}
-	return len(row), n
+	return len(codes)
 }
 
 // csvCells are cells as csv has them: cell i is text[starts[i]:ends[i]].

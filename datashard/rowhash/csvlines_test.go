@@ -16,8 +16,8 @@ func TestCSVLines(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 5))
 	words := []string{"a", "0123456789abcd", "0123456789abcde", "0123456789abcdef", strings.Repeat("x", 70), "", "a b", " a", "a\t", "a,b", `"`, "a\n", "\r", "é", "\uFEFFa", strings.Repeat("y", 40) + ","}
 	var w CSVLines
-	for range 300 {
-		b := table.Batch{Rows: 1 + r.IntN(70), Columns: make([]table.Column, 1+r.IntN(10))}
+	for n := range 300 {
+		b := table.Batch{Rows: 1 + r.IntN(70) + n%50/49*2*tileRows, Columns: make([]table.Column, 1+r.IntN(10))}
 		for i := range b.Columns {
 			c, odd := table.Column{Kind: table.Kind(r.IntN(5) % 3)}, words[r.IntN(len(words))]
 			for range b.Rows {
