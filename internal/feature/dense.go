@@ -20,7 +20,12 @@ func (in *Parser) Dense(column int) *stats.Dense {
 		return nil
 	}
 	if r := in.Binding.Readings[column]; !n.probed && !r.IsTime() && !r.IsFormattedNumber() {
-		n.probed, n.dense = true, denseOf(&in.Batch.Columns[column], in.Batch.Rows, in.applies)
+		n.probed = true
+		n.dense.Reset(denseOf(&in.Batch.Columns[column], in.Batch.Rows, in.applies))
+		if n.dense.Values != nil && !in.applies {
+			// By the time that a Fit needs the sums, the other columns have pushed this one out of the cache.
+			n.dense.Sum()
+		}
 	}
 	if n.dense.Values == nil {
 		return nil
@@ -28,22 +33,24 @@ func (in *Parser) Dense(column int) *stats.Dense {
 	return &n.dense
 }
 
-// denseOf returns the numbers of a dense column, or none. A repeat among the first few numbers suggests that there are
-// few distinct ones, which a Fit is faster to count first. Such a column is dense only if repeats is set.
-func denseOf(c *table.Column, rows int, repeats bool) (d stats.Dense) {
+// denseOf returns the numbers of a dense column and their bounds, or none. A repeat among the first few numbers
+// suggests that there are few distinct ones, which a Fit is faster to count first. Such a column is dense only if
+// repeats is set.
+func denseOf(c *table.Column, rows int, repeats bool) (values []float64, least, most float64) {
 	const first = 12
 	if c.Kind != table.Number || c.Codes != nil || c.Missing != nil || rows < first {
-		return d
+		return nil, 0, 0
 	}
 	for i := 0; i < first && !repeats; i++ {
 		if slices.Contains(c.Numbers[:i], c.Numbers[i]) {
-			return d
+			return nil, 0, 0
 		}
 	}
-	if d.Least, d.Most = linalg.Bounds(c.Numbers[:rows]); d.Magnitude() <= math.MaxFloat32 {
-		d.Values = c.Numbers[:rows]
+	least, most = linalg.Bounds(c.Numbers[:rows])
+	if max(-least, most) <= math.MaxFloat32 {
+		values = c.Numbers[:rows]
 	}
-	return d
+	return values, least, most
 }
 
 // denseInput returns the numbers of a feature's column if that is dense and the feature takes them as they are.

@@ -12,6 +12,15 @@ import (
 type Dense struct {
 	Values      []float64
 	Least, Most float64
+
+	// The exact sum of total is that of the values, and the exact sum of squares that of their squares. Both have a few
+	// terms for each denseChunk values. They are empty until Sum is called.
+	total, squares []float64
+}
+
+// Reset replaces the numbers, and keeps the memory. least and most are their bounds.
+func (d *Dense) Reset(values []float64, least, most float64) {
+	*d = Dense{Values: values, Least: least, Most: most, total: d.total[:0], squares: d.squares[:0]}
 }
 
 // Magnitude returns the largest absolute value.
@@ -20,24 +29,42 @@ func (d *Dense) Magnitude() float64 { return max(-d.Least, d.Most) }
 // denseChunk is how many numbers are summed at a time. Their remainders stay in the processor's first cache.
 const denseChunk = 512
 
-// AddDense is Add for each value.
-func (s *ExactSum) AddDense(d *Dense) {
-	var rest [denseChunk]float64
+// Sum sums the numbers and their squares, once for all statistics that take them. AddDense calls it, but a caller may
+// do so earlier, while the numbers are in the processor's cache.
+func (d *Dense) Sum() {
+	if len(d.total) > 0 {
+		return
+	}
+	var highs, lows [denseChunk]float64
+	bound := float64(d.Magnitude() * d.Magnitude())
 	for some := range slices.Chunk(d.Values, denseChunk) {
-		s.addChunk(rest[:len(some)], some, d.Magnitude())
+		highs, lows := highs[:len(some)], lows[:len(some)]
+		d.total = appendTerms(d.total, highs, some, d.Magnitude())
+		linalg.SplitSquares(highs, lows, some)
+		d.squares = appendTerms(d.squares, highs, highs, bound)
+		d.squares = appendTerms(d.squares, lows, lows, float64(bound*0x1p-52))
 	}
 }
 
-// addChunk adds up to denseChunk numbers, whose magnitudes are at most bound, and overwrites rest. Each step takes the
-// next 43 bits of all numbers, so measurements need two or three.
-func (s *ExactSum) addChunk(rest, values []float64, bound float64) {
+// appendTerms appends a few terms with the same exact sum as up to denseChunk values, whose magnitudes are at most
+// bound. It overwrites rest. Each term takes the next 43 bits of all values, so measurements need two or three.
+func appendTerms(terms, rest, values []float64, bound float64) []float64 {
 	_, exponent := math.Frexp(bound)
 	pivot := math.Ldexp(2*denseChunk, exponent)
 	for remains := true; remains; values = rest {
 		var sum float64
 		sum, remains = linalg.CutHigh(rest, values, pivot)
-		s.addOnce(sum)
+		terms = append(terms, sum)
 		pivot = float64(pivot * (2 * denseChunk * 0x1p-53))
+	}
+	return terms
+}
+
+// AddDense is Add for each value.
+func (s *ExactSum) AddDense(d *Dense) {
+	d.Sum()
+	for _, term := range d.total {
+		s.addOnce(term)
 	}
 }
 
@@ -49,13 +76,8 @@ func (m *ExactMoments) AddDense(d *Dense, squares bool) {
 	if !squares {
 		return
 	}
-	var highs, lows [denseChunk]float64
-	bound := float64(d.Magnitude() * d.Magnitude())
-	for some := range slices.Chunk(d.Values, denseChunk) {
-		highs, lows := highs[:len(some)], lows[:len(some)]
-		linalg.SplitSquares(highs, lows, some)
-		m.squares.addChunk(highs, highs, bound)
-		m.squares.addChunk(lows, lows, float64(bound*0x1p-52))
+	for _, term := range d.squares {
+		m.squares.addOnce(term)
 	}
 }
 
