@@ -260,13 +260,13 @@ func (w *jobData) runUnits(m *parleyv1.Fit) error {
 	return w.fitUnits(j, m)
 }
 
-// groupUnits groups up to most units of training data, whose dictionaries the trainer merges to relieve the coordinator.
-// Groups shrink towards the end, so that the cores finish together.
+// groupUnits groups up to most units of the training or of the test data, whose statistics the trainer merges to
+// relieve the coordinator. Groups shrink towards the end, so that the cores finish together.
 func groupUnits(units []*parleyv1.Unit, most, cores int) (groups [][]*parleyv1.Unit) {
-	trains := func(i int) bool { return plan.Set(units[i].GetSet()) == plan.SetTrain }
 	for len(units) > 0 {
-		n := 1
-		for n < min(most, len(units)/cores) && trains(0) && trains(n) {
+		n, set := 1, plan.Set(units[0].GetSet())
+		merges := set == plan.SetTrain || set == plan.SetTest
+		for merges && n < min(most, len(units)/cores) && plan.Set(units[n].GetSet()) == set {
 			n++
 		}
 		groups, units = append(groups, units[:n]), units[n:]

@@ -13,7 +13,7 @@ func TestGroupUnits(t *testing.T) {
 	for _, c := range []struct {
 		train, test int
 		want        []int
-	}{{13, 0, []int{4, 4, 2, 1, 1, 1}}, {2, 5, []int{2, 1, 1, 1, 1, 1}}} {
+	}{{13, 0, []int{4, 4, 2, 1, 1, 1}}, {2, 5, []int{2, 2, 1, 1, 1}}} {
 		train := slices.Repeat([]*parleyv1.Unit{{Set: string(plan.SetTrain)}}, c.train)
 		test := slices.Repeat([]*parleyv1.Unit{{Set: string(plan.SetTest)}}, c.test)
 		var sizes []int
