@@ -53,10 +53,13 @@ func (r *run) draftJob(ctx context.Context, given *job.Job, overrides []string, 
 	}
 	report, stop := r.Observer.Drafting("sampling", FirstDraftLine)
 	var s *survey.Survey
-	err = r.withinLimit(ctx, given, "drafting the job", func(ctx context.Context) (err error) {
-		s, err = r.profile(ctx, given, in.columns, report)
+	err = r.readForDraft(ctx, given, func(ctx context.Context, options datashard.Options) (err error) {
+		s, err = r.profile(ctx, given, in.columns, options, report)
 		return err
 	})
+	if err == nil {
+		err = r.compareTest(ctx, s, given)
+	}
 	if err == nil && r.DryRun { // a job that runs checks this itself
 		err = s.CheckReadings(given.Data.Read)
 	}
@@ -113,10 +116,7 @@ func (r *run) firstValid(ctx context.Context, s *survey.Survey, task survey.Task
 
 // profile surveys the data of a command line. earlier are the columns of the model that the job continues, if any.
 func (r *run) profile(ctx context.Context, given *job.Job, earlier []string,
-	report func(string, float64)) (*survey.Survey, error) {
-	remote := r.storage.Remote()
-	defer remote.Close()
-	options := datashard.Options{Remote: remote, CacheBytes: 64 << 20}
+	options datashard.Options, report func(string, float64)) (*survey.Survey, error) {
 	hasTrials := given.Model.Init == "" && (given.Model.Kind == "" || given.Model.About().Supervised())
 	profiler := survey.Profiler{Label: given.Data.Label.Column, Trials: hasTrials, Given: given, Progress: report}
 	if !r.Draft.AllRows {
@@ -127,24 +127,50 @@ func (r *run) profile(ctx context.Context, given *job.Job, earlier []string,
 	}
 	train := sourceOf(&given.Data.Train)
 	train.GivenRead, train.Spellings = given.Data.Read, earlier
-	s, err := profiler.Profile(ctx, train, options)
-	if test := given.Data.Test; err == nil && test != nil && checkRereadable(test.Path) == nil {
-		source := sourceOf(test)
-		source.Spellings = buffer.Map(s.Columns, func(c survey.Column) string { return c.Name })
-		if source.Path, err = job.AtHome(source.Path); err != nil {
-			return nil, err
-		}
-		own := job.FormatAt(source.Path, source.Partitions())
-		if source.Format == "" && own != job.FormatAt(s.Path, train.Partitions()) { // as in a job
-			source.Format = own
-		}
-		source.Format = cmp.Or(source.Format, s.Format)
-		if source.Columns == nil && source.Format == s.Format {
-			source.Columns = given.Data.Train.Columns
-		}
-		err = s.CompareTest(ctx, source, options, given.Data.Split == nil)
+	return profiler.Profile(ctx, train, options)
+}
+
+// compareTest checks the test data of a command line, if it has any, and makes it known to the drafts of a survey.
+func (r *run) compareTest(ctx context.Context, s *survey.Survey, given *job.Job) (err error) {
+	if given.Data.Test == nil || checkRereadable(given.Data.Test.Path) != nil {
+		return nil
 	}
-	return s, err
+	train, source := sourceOf(&given.Data.Train), sourceOf(given.Data.Test)
+	source.Spellings = buffer.Map(s.Columns, func(c survey.Column) string { return c.Name })
+	if source.Path, err = job.AtHome(source.Path); err != nil {
+		return err
+	}
+	own := job.FormatAt(source.Path, source.Partitions())
+	if source.Format == "" && own != job.FormatAt(s.Path, train.Partitions()) { // as in a job
+		source.Format = own
+	}
+	source.Format = cmp.Or(source.Format, s.Format)
+	if source.Columns == nil && source.Format == s.Format {
+		source.Columns = given.Data.Train.Columns
+	}
+	err = r.readForDraft(ctx, given, func(ctx context.Context, options datashard.Options) error {
+		return s.CheckTestLabel(ctx, source, options)
+	})
+	if err != nil || given.Data.Split != nil {
+		return err
+	}
+	return s.CompareTest(func() (test *survey.Survey, err error) {
+		err = r.readForDraft(ctx, given, func(ctx context.Context, options datashard.Options) (err error) {
+			test, err = survey.ProfileTest(ctx, source, options)
+			return err
+		})
+		return test, err
+	})
+}
+
+// readForDraft runs a step of the draft that reads data, within the job's time limit.
+func (r *run) readForDraft(ctx context.Context, given *job.Job,
+	read func(context.Context, datashard.Options) error) error {
+	return r.withinLimit(ctx, given, "drafting the job", func(ctx context.Context) error {
+		remote := r.storage.Remote()
+		defer remote.Close()
+		return read(ctx, datashard.Options{Remote: remote, CacheBytes: 64 << 20})
+	})
 }
 
 func countFaults(err error) int {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/datashard"
 	"parley/datashard/excerpt"
 	"parley/internal/job"
 	"parley/internal/param"
@@ -77,7 +78,7 @@ func TestTrialsOfAChoice(t *testing.T) {
 	request := ofData("", "model.class_weight=balanced", "model.l2=0.5", "data.refit=true")
 	run := f.begin(request)
 	given := panics.Must(request.Draft.given(request.Path, request.Overrides))
-	s := panics.Must(run.profile(t.Context(), given, nil, func(string, float64) {}))
+	s := panics.Must(run.profile(t.Context(), given, nil, datashard.Options{}, func(string, float64) {}))
 	drafted := panics.Must(run.firstValid(t.Context(), s, "", given, request.Overrides))
 	c := &chooser{run: run, draft: drafted.draft, given: given, overrides: request.Overrides, dir: "dir"}
 	linear := job.Variant{Family: job.LinearFamily, Settings: []string{"model.l2=2"}}

@@ -157,8 +157,11 @@ func newColumnAccumulator(name string, room *memoryBudget) *columnAccumulator {
 	return c
 }
 
-// addCells adds the cells of the rows that are not to be skipped.
-func (c *columnAccumulator) addCells(cells *table.Column, skip []bool) {
+// addCells adds the cells of the rows that are not to be skipped. hashes is the result of cellHashes.
+func (c *columnAccumulator) addCells(cells *table.Column, hashes []uint64, skip []bool) {
+	if !c.summarizes {
+		c.counter.prefetch(hashes)
+	}
 	for i, s := range skip {
 		c.counter.cells++
 		switch {
@@ -166,10 +169,13 @@ func (c *columnAccumulator) addCells(cells *table.Column, skip []bool) {
 		case cells.IsMissing(i):
 			c.missing++
 		case c.summarizes && c.collectNumber(cells, i, c.wide):
-		case cells.Kind != table.Number:
+		case cells.Kind != table.Number && cells.Zone != "":
 			c.add(cell.LocalTime(cells.Cell(i), cells.Zone))
-		case !c.counter.count(cellHash(cells, i)):
-			c.addNew(cellHash(cells, i), cells.AppendText(nil, i))
+		case c.counter.count(hashes[i]):
+		case cells.Kind == table.Number:
+			c.addNew(hashes[i], cells.AppendText(nil, i))
+		default:
+			c.addNew(hashes[i], cells.Cell(i))
 		}
 	}
 	if c.summarizes {

@@ -7,7 +7,6 @@ import (
 
 	"parley/internal/diagnostics/related"
 	"parley/internal/linalg/buffer"
-	"parley/internal/rows/table"
 )
 
 // A hashSampler keeps a sample of rows with a hash in place of each cell. Finding a row and its copy in one sample
@@ -15,30 +14,39 @@ import (
 type hashSampler struct {
 	reservoir
 	columns [][]uint32
+	taken   []takenRow // of the current batch, in order
 }
+
+// takenRow is a row of a batch, and its place in a sample.
+type takenRow struct{ row, place int }
 
 func newHashSampler(columns int) *hashSampler {
 	const mostRows, mostCells = 1 << 17, 1 << 22
 	size := min(mostRows, max(leastSampleRows, mostCells/max(1, columns)))
-	return &hashSampler{reservoir{size: uint64(size)}, make([][]uint32, columns)}
+	return &hashSampler{reservoir: reservoir{size: uint64(size)}, columns: make([][]uint32, columns)}
 }
 
-// add is like reservoirSampler.add.
-func (s *hashSampler) add(b *table.Batch, first int64, skip []bool) {
+// begin offers the rows of a batch that are not to be skipped. first is the position of its row 0.
+func (s *hashSampler) begin(first int64, skip []bool) {
+	s.taken = s.taken[:0]
 	for row, skipped := range skip {
 		if skipped {
 			continue
 		}
-		at := s.offer(first + int64(row))
-		for i := 0; at >= 0 && i < len(s.columns); i++ {
-			if at == len(s.columns[i]) {
-				s.columns[i] = append(s.columns[i], 0)
-			}
-			if s.columns[i][at] = 0; !b.Columns[i].IsMissing(row) {
-				s.columns[i][at] = uint32(cellHash(&b.Columns[i], row) >> 32)
-			}
+		if at := s.offer(first + int64(row)); at >= 0 {
+			s.taken = append(s.taken, takenRow{row, at})
 		}
 	}
+}
+
+// add stores a column of the rows that begin has taken. hashes is the result of cellHashes.
+func (s *hashSampler) add(column int, hashes []uint64) {
+	sample := s.columns[column]
+	sample = slices.Grow(sample, len(s.rows)-len(sample))[:len(s.rows)]
+	for _, t := range s.taken {
+		sample[t.place] = uint32(hashes[t.row] >> 32)
+	}
+	s.columns[column] = sample
 }
 
 // rowCopies are copies of rows, as from overlapping exports or from oversampling a class.

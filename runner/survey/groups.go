@@ -56,7 +56,7 @@ func (d *jobDraft) findGap() {
 	}
 	d.gap = splitGap{Gap: found, columns: key}
 	if found.Drift || found.Leaks {
-		d.gap.later = found.Drift && s.test != nil && key[0].sample.numbers != nil && d.predictsLater(key[0])
+		d.gap.later = found.Drift && key[0].sample.numbers != nil && s.test() != nil && d.predictsLater(key[0])
 		return
 	}
 	repeats, sure := s.testRepeats(key...)

@@ -219,7 +219,7 @@ func TestValuesOfTheTestDataChooseTheSplit(t *testing.T) {
 		}
 		for first, want := range map[int]string{0: "", 200: c.split} {
 			s := table(0, 5)
-			s.test = table(first, 1)
+			s.profileTest = func() (*Survey, error) { return table(first, 1), nil }
 			if err := s.SetLabel("y"); err != nil {
 				t.Fatal(err)
 			}
@@ -227,6 +227,33 @@ func TestValuesOfTheTestDataChooseTheSplit(t *testing.T) {
 			_, split, _ := strings.Cut(string(text), "\n  split: ")
 			if split, _, _ = strings.Cut(split, "\n"); split != want || !strings.Contains(fmt.Sprint(notes), "data.split") {
 				t.Errorf("%s from key %d: the split is %q, and the notes are %q; %v", c.split, first, split, notes, err)
+			}
+		}
+	}
+}
+
+// Each place of the sample has the cells of the row that the reservoir has put there last.
+func TestHashSampler(t *testing.T) {
+	const batchRows = 50
+	s := newHashSampler(2)
+	s.size = 70
+	hashOf := func(position int64, column int) uint64 { return scramble(uint64(2*position) + uint64(column)) }
+	for first := int64(0); first < 6*batchRows; first += batchRows {
+		skip := make([]bool, batchRows)
+		skip[7] = true
+		s.begin(first, skip)
+		for column := range s.columns {
+			var hashes []uint64
+			for row := range int64(batchRows) {
+				hashes = append(hashes, hashOf(first+row, column))
+			}
+			s.add(column, hashes)
+		}
+	}
+	for column, sample := range s.columns {
+		for place, position := range s.rows {
+			if sample[place] != uint32(hashOf(position, column)>>32) || position%batchRows == 7 {
+				t.Fatalf("column %d: place %d does not have row %d, or that was to be skipped", column, place, position)
 			}
 		}
 	}

@@ -54,8 +54,8 @@ type Survey struct {
 	wide      vectorcell.WideColumns // of Spark's vectors that are read as sparse rows
 	positions map[string]int         // of the Columns, by name
 
-	continued []string // set by Continue
-	test      *Survey  // set by CompareTest, if the values of the test data may choose the split
+	continued   []string                // set by Continue
+	profileTest func() (*Survey, error) // set by CompareTest, if the values of the test data may choose the split
 }
 
 // BadRowCount is the number of bad rows with one error code.
@@ -266,6 +266,7 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 		}
 	}
 	var skip []bool
+	var hashes []uint64
 	sampled := newSampler(len(names))
 	s.trials, s.hashed = s.newTrialSampler(len(names)), newHashSampler(len(names))
 	keepsNumbers := func(i int) bool { return columns[i].wide != nil }
@@ -278,6 +279,7 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 			skip[r.Row] = true
 			s.addBad(plan.BadRow{Row: first + int64(r.Row), Code: r.Code, Reason: r.Reason})
 		}
+		s.hashed.begin(first, skip)
 		for i, c := range columns {
 			if ctx.Err() != nil { // a wide table may be cancelled for its memory, which grows with each column
 				return context.Cause(ctx)
@@ -285,13 +287,14 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 			if p.Given != nil {
 				markMissing(&b.Columns[i], b.Rows, p.Given.Data.Missing)
 			}
-			c.addCells(&b.Columns[i], skip)
+			hashes = cellHashes(hashes, &b.Columns[i], b.Rows)
+			c.addCells(&b.Columns[i], hashes, skip)
+			s.hashed.add(i, hashes)
 			if p.observe != nil {
 				p.observe(c.name, &b.Columns[i], first, skip)
 			}
 		}
 		sampled.add(b, first, skip)
-		s.hashed.add(b, first, skip)
 		if p.Trials {
 			s.trials.add(b, first, skip)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
 	"parley/datashard"
 	"parley/datashard/excerpt"
@@ -15,11 +16,14 @@ import (
 // testLimit bounds what is read of test data. A few rows show whether its dates are later, or its groups new.
 var testLimit = excerpt.Limit{Rows: 100_000, Cells: 2_000_000, Bytes: 64 << 20}
 
-// CompareTest looks at the test data of a table before a job is drafted. The error is Invalid if it lacks the label.
-// With values, the draft learns from its features whether the model is for later rows or new groups. The labels of the
-// test data decide nothing.
-func (s *Survey) CompareTest(ctx context.Context, test datashard.Source, options datashard.Options, values bool) error {
-	if s.Sparse != nil || s.Format == job.Documents || !s.hasGivenLabel() {
+// comparesTest reports whether a draft looks at the test data, as it does for a table with a given label.
+func (s *Survey) comparesTest() bool {
+	return s.Sparse == nil && s.Format != job.Documents && s.hasGivenLabel()
+}
+
+// CheckTestLabel returns an Invalid error if the test data of a table lacks the label.
+func (s *Survey) CheckTestLabel(ctx context.Context, test datashard.Source, options datashard.Options) error {
+	if !s.comparesTest() {
 		return nil
 	}
 	label := s.Label.Column
@@ -42,24 +46,48 @@ func (s *Survey) CompareTest(ctx context.Context, test datashard.Source, options
 				job.Shown(test.Path), quoted(label))
 		}
 	}
-	if !values {
+	return nil
+}
+
+// ProfileTest surveys as much of some test data as CompareTest needs.
+func ProfileTest(ctx context.Context, test datashard.Source, options datashard.Options) (*Survey, error) {
+	return Profiler{Limit: testLimit}.Profile(ctx, test, options)
+}
+
+// CompareTest lets drafts learn from the features of the test data whether the model is for later rows or new groups.
+// The labels of the test data decide nothing. profile returns the result of ProfileTest. It is called at most once, and
+// only if the training rows have dates, groups or copies, which a later draft may be the first to find.
+func (s *Survey) CompareTest(profile func() (*Survey, error)) error {
+	if !s.comparesTest() {
 		return nil
 	}
-	s.test, err = (Profiler{Limit: testLimit}).Profile(ctx, test, options)
-	if err != nil && slices.ContainsFunc(s.Columns, func(c Column) bool { return c.datesRows() }) {
+	s.profileTest = sync.OnceValues(profile)
+	if !slices.ContainsFunc(s.Columns, func(c Column) bool { return c.datesRows() }) {
+		return nil
+	}
+	if _, err := s.profileTest(); err != nil {
 		return fmt.Errorf("data.test: %w; its dates decide how the model is validated, unless you set data.split", err)
 	}
 	return nil
+}
+
+// test returns the survey of the test data, or nil if its values may not choose the split or cannot be read here.
+func (s *Survey) test() *Survey {
+	if s.profileTest == nil {
+		return nil
+	}
+	test, _ := s.profileTest() // the nodes of a cluster may still see the data, and otherwise the job reports the error
+	return test
 }
 
 // predictsLater reports whether the model is for rows that are later than the training rows, by a column that dates
 // them. That is assumed unless there is test data. It holds if most test rows are later than nine tenths of the
 // training rows, which allows for series that end on different days.
 func (d *jobDraft) predictsLater(c *Column) bool {
-	if d.survey.test == nil {
+	if d.survey.test() == nil {
 		return true
 	}
-	test := d.survey.test.column(c.Name)
+	test := d.survey.test().column(c.Name)
 	if test == nil { // the job reports that, unless it has no other use for the column
 		return d.idleKeys[c.Name] == ""
 	}
@@ -74,10 +102,11 @@ func (d *jobDraft) predictsLater(c *Column) bool {
 // testRepeats reports whether the test rows have values of some columns that training rows have too, at least half as
 // often as other training rows do. sure is false if there is no test data, or if the samples may have missed that.
 func (s *Survey) testRepeats(columns ...*Column) (repeats, sure bool) {
-	if s.test == nil || slices.ContainsFunc(columns, func(c *Column) bool { return s.test.column(c.Name) == nil }) {
+	test := s.test()
+	if test == nil || slices.ContainsFunc(columns, func(c *Column) bool { return test.column(c.Name) == nil }) {
 		return false, false
 	}
-	all := related.GroupBy(append(s.rowKeys(columns...), s.test.rowKeys(columns...)...))
+	all := related.GroupBy(append(s.rowKeys(columns...), test.rowKeys(columns...)...))
 	// The runs of an excerpt have whole groups, and lack most others.
 	return all.Recur(len(s.sampled)), !s.IsSample()
 }

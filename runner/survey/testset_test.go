@@ -40,16 +40,35 @@ func TestDatesOfTheTestDataDecideTheSplit(t *testing.T) {
 		"earlier than the training dates": {-50, 0, 1, false},
 	} {
 		s := panics.Must(Profiler{Label: "y"}.Profile(t.Context(), dated(t, "y", 0, 300, 1), datashard.Options{}))
-		if err := s.CompareTest(t.Context(), dated(t, "y", c.first, c.end, c.step), datashard.Options{}, true); err != nil {
+		profile := func() (*Survey, error) {
+			return ProfileTest(t.Context(), dated(t, "y", c.first, c.end, c.step), datashard.Options{})
+		}
+		if err := s.CompareTest(profile); err != nil {
 			t.Fatal(err)
 		}
 		text := string(panics.Must(s.DraftFor(given, "", AnyModel)).Text)
 		if strings.Contains(text, "split: {time: day}") != c.want {
 			t.Errorf("%s:\n%s", name, text)
 		}
-		err := s.CompareTest(t.Context(), dated(t, "z", c.first, c.end, c.step), datashard.Options{}, true)
+		err := s.CheckTestLabel(t.Context(), dated(t, "z", c.first, c.end, c.step), datashard.Options{})
 		if err == nil || !strings.Contains(err.Error(), "parley predict") {
 			t.Errorf("without the label: %v", err)
 		}
 	}
+}
+
+func TestUnrelatedRowsNeedNoTestData(t *testing.T) {
+	given := panics.Must(job.Given([]string{"data.test.path=test.csv"}))
+	s := generate(t, "a,b,y", 500, func(r dice) []any { return []any{r.Float64(), r.Float64(), r.coin(0)} })
+	if err := s.SetLabel("y"); err != nil {
+		t.Fatal(err)
+	}
+	err := s.CompareTest(func() (*Survey, error) {
+		t.Error("the test data is read")
+		return s, nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	panics.Must(s.DraftFor(given, "", AnyModel))
 }

@@ -5,7 +5,9 @@ import (
 	"math/bits"
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
+	"parley/internal/rows/table"
 )
 
 // maxDistinct is the number of distinct values per column that are counted exactly.
@@ -53,12 +55,32 @@ type valueCounter struct {
 
 	// These count cells, including missing ones, for estimateDistinct. A run has about runGap of them.
 	cells, lastInsert, runGap uint32
+
+	prefetched uint64 // keeps the compiler from removing the reads of prefetch
 }
 
 // positionMask selects the bits of a slot that hold the position in entries. It must exceed maxDistinct.
 const positionMask = 1<<20 - 1
 
 const entryBytes = 112 // including its slots, and the garbage from growing
+
+// prefetch brings the slots and the entries of some hashes into the processor's cache. The counters of all columns do
+// not fit there, and in these short loops the cache misses of many cells overlap.
+func (t *valueCounter) prefetch(hashes []uint64) {
+	const leastWorthwhile = 256 // fewer entries are soon loaded anyway
+	if len(t.entries) < leastWorthwhile {
+		return
+	}
+	mask, sum := uint64(len(t.slots)-1), uint64(0)
+	for _, hash := range hashes {
+		sum += t.slots[hash&mask]
+	}
+	for _, hash := range hashes {
+		e := &t.entries[max(t.slots[hash&mask]&positionMask, 1)-1]
+		sum += e.hash + uint64(e.at) // an entry may span two cache lines
+	}
+	t.prefetched = sum
+}
 
 // count counts a cell that is known, and returns false for others.
 func (t *valueCounter) count(hash uint64) bool {
@@ -135,6 +157,17 @@ func (t *valueCounter) distinct() (n int64, about bool) {
 }
 
 func (t *valueCounter) textOf(e *valueEntry) []byte { return t.text[e.start : e.start+e.size] }
+
+// cellHashes overwrites dst with the cellHash of each cell of a column, or 0 where it is missing.
+func cellHashes(dst []uint64, cells *table.Column, rows int) []uint64 {
+	dst = buffer.Zeros(dst, rows)
+	for row := range dst {
+		if !cells.IsMissing(row) {
+			dst[row] = cellHash(cells, row)
+		}
+	}
+	return dst
+}
 
 // hashOf hashes a cell, eight bytes at a time, by folded multiplication (Wang's
 // wyhash has the idea).

@@ -65,7 +65,7 @@ func TestTypedNumbersOfAWideTable(t *testing.T) {
 	cells.Numbers[198], cells.Numbers[199] = -7.5, math.Inf(1)
 	sums, skip := newColumnAccumulator("x", newBudget()), make([]bool, 200)
 	sums.wide = new(wideTable)
-	sums.addCells(&cells, skip)
+	sums.addCells(&cells, cellHashes(nil, &cells, len(skip)), skip)
 	if c := sums.finish(); !c.About || c.Type != Number || c.Missing != 1 || c.infinities() != 1 || c.Numbers.Min != -7.5 {
 		t.Errorf("got %+v", c)
 	}
