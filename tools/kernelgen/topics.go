@@ -22,6 +22,8 @@ func topics(c *build.Context) {
 	roundCounts(c)
 	expandEntries(c)
 	expandCodes(c)
+	topicBits(c)
+	setCodes(c)
 }
 
 // repeat runs the body as often as a parameter says, which is above 0, and returns.
@@ -413,4 +415,84 @@ func expandCodes(c *build.Context) {
 		k.ADDQ(operand.U8(2), bitmap)
 	})
 	k.finish()
+}
+
+// nextEntries returns up to 16 current entries, with 0 in the lanes beyond the last, and the mask of their lanes.
+func (k *kernel) nextEntries(entries reg.Register) (words reg.VecVirtual, present reg.OpmaskVirtual) {
+	left, lanes := k.nextSixteen()
+	k.BZHIQ(left, lanes, lanes)
+	present = k.K()
+	k.KMOVW(lanes.As32(), present)
+	words = k.ZMM()
+	k.VMOVDQU32_Z(k.at(entries, 4), present, words)
+	return words, present
+}
+
+// foldQuarters combines the four quarters of a 512-bit register by an instruction, and then the two halves of the result.
+func (k *kernel) foldQuarters(combine func(...operand.Op), z reg.VecVirtual) reg.VecVirtual {
+	const swapHalves, swapNeighbors = 0b01_00_11_10, 0b10_11_00_01
+	combine(k.apply(k.VSHUFI32X4, operand.U8(swapHalves), z, z), z, z)
+	combine(k.apply(k.VSHUFI32X4, operand.U8(swapNeighbors), z, z), z, z)
+	combine(k.apply(k.VPSHUFD, operand.U8(swapHalves), z), z, z)
+	return z
+}
+
+// topicBits writes the kernel that makes 64 bits of the bitmap of a compact row. A shift by 32 or more gives 0, and so
+// leaves out the topics that belong to other bits.
+func topicBits(c *build.Context) {
+	k := begin(c, "topicBitsAVX512", "func(entries *float32, n int, c *[4]uint32) (bitmap uint64)",
+		"topicBitsAVX512 returns a bit for each of 64 topics, which is set if an entry has it. c has the mask of an entry's",
+		"topic, the first of the topics, 32 and 1.")
+	entries, constants := k.pointer("entries"), k.broadcastWords(4)
+	mask, first, half, one := constants[0], constants[1], constants[2], constants[3]
+	halves := k.cleared(k.VPXORD, 2, k.ZMM)
+	k.scan("loop", 16, func() {
+		words, present := k.nextEntries(entries)
+		position := k.apply(k.VPSUBD, first, k.apply(k.VPANDD, mask, words))
+		for _, bits := range halves {
+			k.VPORD(k.apply(k.VPSLLVD, position, one), bits, present, bits)
+			k.VPSUBD(half, position, position)
+		}
+	})
+	joined := k.apply(k.VPORD, k.apply(k.VPUNPCKLDQ, halves[1], halves[0]), k.apply(k.VPUNPCKHDQ, halves[1], halves[0]))
+	bitmap := k.GP64()
+	k.VMOVQ(k.foldQuarters(k.VPORD, joined).AsX(), bitmap)
+	k.finishWith(bitmap)
+}
+
+// broadcastWords broadcasts the first n uint32 of the array that the parameter c points to, each to 16 lanes.
+func (k *kernel) broadcastWords(n int) (z []reg.VecVirtual) {
+	array := k.pointer("c")
+	for i := range n {
+		z = append(z, k.apply(k.VPBROADCASTD, operand.Mem{Base: array, Disp: 4 * i}))
+	}
+	return z
+}
+
+// setCodes writes the kernel that encodes the counts of a compact row.
+func setCodes(c *build.Context) {
+	const codeShift, mantissaBits = 20, 23
+	k := begin(c, "setCodesAVX512", "func(codes *byte, entries *float32, n int, c *[3]uint32) (exponent uint32)",
+		"setCodesAVX512 is setCodes. c has the most that rounding adds to a count's bits, topExponent and noiseStep.")
+	codes, entries, constants := k.pointer("codes"), k.pointer("entries"), k.broadcastWords(3)
+	mostNoise, top, noiseStep := constants[0], constants[1], constants[2]
+	zeros := k.cleared(k.VPXORD, 2, k.ZMM)
+	zero, largest := zeros[0], zeros[1]
+	k.scan("largest", 16, func() {
+		words, _ := k.nextEntries(entries)
+		k.VPMAXUD(words, largest, largest)
+	})
+	k.foldQuarters(k.VPMAXUD, largest)
+	k.VPMAXUD(k.apply(k.VPSHUFD, operand.U8(0b10_11_00_01), largest), largest, largest) // every lane now has the maximum
+	exponents := k.apply(k.VPSRLD, operand.U8(mantissaBits), k.apply(k.VPADDD, mostNoise, largest))
+	offset := k.apply(k.VPSLLD, operand.U8(mantissaBits), k.apply(k.VPSUBD, top, exponents))
+	k.scan("codes", 16, func() {
+		words, present := k.nextEntries(entries)
+		noise := k.apply(k.VPSRLD, operand.U8(32-codeShift), k.apply(k.VPMULLD, noiseStep, words))
+		code := k.apply(k.VPSRAD, operand.U8(codeShift), k.apply(k.VPSUBD, offset, k.apply(k.VPADDD, noise, words)))
+		k.VMOVDQU8(into(k.XMM(), k.VPMOVDB, k.apply(k.VPMAXSD, zero, code)), present, k.at(codes, 1))
+	})
+	exponent := k.GP32()
+	k.VMOVD(exponents.AsX(), exponent)
+	k.finishWith(exponent)
 }

@@ -50,26 +50,14 @@ func listedSize(topics int) int {
 
 // AppendCompact appends the compact row of some entries, whose topics must ascend.
 func AppendCompact(dst []byte, entries []float32, topics int) []byte {
-	words, largest := buffer.View[uint32](entries), uint32(0)
-	for _, word := range words {
-		largest = max(largest, word)
-	}
-	at, exponent, size := len(dst), (largest+1<<codeShift-1)>>23, topicsSize(len(words), topics)
+	words := buffer.View[uint32](entries)
+	at, size := len(dst), topicsSize(len(words), topics)
 	const slack = 8 // the bitmap is written a word at a time, before the codes
 	dst = slices.Grow(dst, compactHead+size+len(words)+slack)[:at+compactHead+size+len(words)]
 	binary.LittleEndian.PutUint16(dst[at:], uint16(len(words)))
-	dst[at+2] = byte(exponent)
 	switch which := dst[at+compactHead : len(dst)+slack]; {
 	case size == bitmapSize(topics):
-		rest := words
-		for end := uint32(64); end < uint32(topics)+64; end, which = end+64, which[8:] {
-			bitmap, i := uint64(0), 0
-			for ; i < len(rest) && rest[i]&topicMask < end; i++ {
-				bitmap |= 1 << (rest[i] % 64)
-			}
-			binary.LittleEndian.PutUint64(which, bitmap)
-			rest = rest[i:]
-		}
+		setBitmap(which, entries, uint32(topics))
 	case size == len(words):
 		for i, word := range words {
 			which[i] = byte(word)
@@ -79,14 +67,47 @@ func AppendCompact(dst []byte, entries []float32, topics int) []byte {
 			binary.LittleEndian.PutUint16(which[2*i:], uint16(word&topicMask))
 		}
 	}
+	dst[at+2] = byte(setCodes(dst[len(dst)-len(words):], entries))
+	return dst
+}
+
+// setBitmap writes a bit for each topic, in whole words of 64, which is set if one of the entries has the topic.
+func setBitmap(bitmap []byte, entries []float32, topics uint32) {
+	const mostKernelTopics = 256 // the kernel reads all entries for each word, so it is slower with many words
+	rest := buffer.View[uint32](entries)
+	for first := uint32(0); first < topics; first += 64 {
+		word := uint64(0)
+		if scatters && topics <= mostKernelTopics {
+			word = topicBitsAVX512(&entries[0], len(entries), &[4]uint32{topicMask, first, 32, 1})
+		} else {
+			for ; len(rest) > 0 && rest[0]&topicMask < first+64; rest = rest[1:] {
+				word |= 1 << (rest[0] % 64)
+			}
+		}
+		binary.LittleEndian.PutUint64(bitmap[first/8:], word)
+	}
+}
+
+// setCodes writes the code of each entry's count, and returns the exponent that the largest count may be rounded to.
+//
+// The rounding is stochastic, with a hash of the count as its noise. EM often changes a count by less than half a step in
+// each round, so with rounding to the nearest it would stall.
+func setCodes(codes []byte, entries []float32) (exponent uint32) {
+	const mostNoise = 1<<codeShift - 1
+	if scatters && len(entries) > 0 {
+		return setCodesAVX512(&codes[0], &entries[0], len(entries), &[3]uint32{mostNoise, topExponent, noiseStep})
+	}
+	words, largest := buffer.View[uint32](entries), uint32(0)
+	for _, word := range words {
+		largest = max(largest, word)
+	}
+	exponent = (largest + mostNoise) >> 23
 	// Subtracting offset from the bits of a count leaves its code in the upper bits. A tiny count gets the code 0.
-	// The rounding is stochastic, with a hash of the count as its noise. EM often changes a count by less than half a step in
-	// each round, so with rounding to the nearest it would stall.
-	offset, codes := (int(exponent)-topExponent)<<23, dst[len(dst)-len(words):]
+	offset := (int(exponent) - topExponent) << 23
 	for i, word := range words[:len(codes)] {
 		codes[i] = byte(max(0, (int(word)+int(word*noiseStep>>(32-codeShift))-offset)>>codeShift))
 	}
-	return dst
+	return exponent
 }
 
 // CutCompact returns the first of some compact rows and the rest, and reports whether there is a whole row.

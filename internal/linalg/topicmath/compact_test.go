@@ -49,6 +49,28 @@ func TestCompactRowsKeepTheCounts(t *testing.T) {
 	}
 }
 
+func TestCompactRowsAreTheSameWithoutKernels(t *testing.T) {
+	hasKernels := scatters
+	defer func() { scatters = hasKernels }()
+	rng := rand.New(rand.NewPCG(3, 4))
+	for range 2000 {
+		dense := make([]float32, 1+rng.IntN(300))
+		unit, spread := math.Exp(100*rng.Float64()-70), 40*rng.Float64() // some rows span more than the codes do
+		for range rng.IntN(2 * len(dense)) {
+			dense[rng.IntN(len(dense))] = float32(unit * math.Exp(spread*rng.Float64()))
+		}
+		var rows SparseRows
+		rows.AppendDense(dense, Rounding{Scale: 1})
+		entries := rows.Next()
+		scatters = hasKernels
+		got := AppendCompact(nil, entries, len(dense))
+		scatters = false
+		if want := AppendCompact(nil, entries, len(dense)); !slices.Equal(got, want) {
+			t.Fatalf("%d topics: %v, but portably %v", len(dense), got, want)
+		}
+	}
+}
+
 // Rounding to the nearest would give all these counts the same code.
 func TestCloseCountsKeepTheirMean(t *testing.T) {
 	const draws = 10_000

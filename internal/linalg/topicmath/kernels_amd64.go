@@ -61,3 +61,14 @@ func expandAVX512(row *float32, entries *float32, n int, c *[2]uint32) (skipped 
 //
 //go:noescape
 func expandCodesAVX512(row *float32, bitmap *byte, codes *byte, n int, c *[2]uint32)
+
+// topicBitsAVX512 returns a bit for each of 64 topics, which is set if an entry has it. c has the mask of an entry's
+// topic, the first of the topics, 32 and 1.
+//
+//go:noescape
+func topicBitsAVX512(entries *float32, n int, c *[4]uint32) (bitmap uint64)
+
+// setCodesAVX512 is setCodes. c has the most that rounding adds to a count's bits, topExponent and noiseStep.
+//
+//go:noescape
+func setCodesAVX512(codes *byte, entries *float32, n int, c *[3]uint32) (exponent uint32)

@@ -634,3 +634,120 @@ loop:
 	JLT         loop
 	VZEROUPPER
 	RET
+
+// func topicBitsAVX512(entries *float32, n int, c *[4]uint32) (bitmap uint64)
+// Requires: AVX, AVX512F, BMI2, CMOV
+TEXT ·topicBitsAVX512(SB), NOSPLIT, $0-32
+	MOVQ         n+8(FP), CX
+	MOVQ         entries+0(FP), DX
+	MOVQ         c+16(FP), AX
+	VPBROADCASTD (AX), Z0
+	VPBROADCASTD 4(AX), Z1
+	VPBROADCASTD 8(AX), Z2
+	VPBROADCASTD 12(AX), Z3
+	VPXORD       Z4, Z4, Z4
+	VPXORD       Z5, Z5, Z5
+	XORQ         AX, AX
+
+loop:
+	MOVQ        CX, BX
+	SUBQ        AX, BX
+	MOVQ        $0x00000010, SI
+	CMPQ        BX, SI
+	CMOVQGT     SI, BX
+	MOVQ        $0x0000ffff, SI
+	BZHIQ       BX, SI, SI
+	KMOVW       SI, K1
+	VMOVDQU32.Z (DX)(AX*4), K1, Z6
+	VPANDD      Z0, Z6, Z6
+	VPSUBD      Z1, Z6, Z6
+	VPSLLVD     Z6, Z3, Z7
+	VPORD       Z7, Z4, K1, Z4
+	VPSUBD      Z2, Z6, Z6
+	VPSLLVD     Z6, Z3, Z7
+	VPORD       Z7, Z5, K1, Z5
+	VPSUBD      Z2, Z6, Z6
+	ADDQ        $0x10, AX
+	CMPQ        AX, CX
+	JLT         loop
+	VPUNPCKLDQ  Z5, Z4, Z0
+	VPUNPCKHDQ  Z5, Z4, Z1
+	VPORD       Z0, Z1, Z0
+	VSHUFI32X4  $0x4e, Z0, Z0, Z1
+	VPORD       Z1, Z0, Z0
+	VSHUFI32X4  $0xb1, Z0, Z0, Z1
+	VPORD       Z1, Z0, Z0
+	VPSHUFD     $0x4e, Z0, Z1
+	VPORD       Z1, Z0, Z0
+	VMOVQ       X0, AX
+	MOVQ        AX, bitmap+24(FP)
+	VZEROUPPER
+	RET
+
+// func setCodesAVX512(codes *byte, entries *float32, n int, c *[3]uint32) (exponent uint32)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VL, BMI2, CMOV
+TEXT ·setCodesAVX512(SB), NOSPLIT, $0-36
+	MOVQ         n+16(FP), CX
+	MOVQ         codes+0(FP), DX
+	MOVQ         entries+8(FP), BX
+	MOVQ         c+24(FP), AX
+	VPBROADCASTD (AX), Z0
+	VPBROADCASTD 4(AX), Z1
+	VPBROADCASTD 8(AX), Z2
+	VPXORD       Z3, Z3, Z3
+	VPXORD       Z4, Z4, Z4
+	XORQ         AX, AX
+
+largest:
+	MOVQ        CX, SI
+	SUBQ        AX, SI
+	MOVQ        $0x00000010, DI
+	CMPQ        SI, DI
+	CMOVQGT     DI, SI
+	MOVQ        $0x0000ffff, DI
+	BZHIQ       SI, DI, DI
+	KMOVW       DI, K1
+	VMOVDQU32.Z (BX)(AX*4), K1, Z5
+	VPMAXUD     Z5, Z4, Z4
+	ADDQ        $0x10, AX
+	CMPQ        AX, CX
+	JLT         largest
+	VSHUFI32X4  $0x4e, Z4, Z4, Z5
+	VPMAXUD     Z5, Z4, Z4
+	VSHUFI32X4  $0xb1, Z4, Z4, Z5
+	VPMAXUD     Z5, Z4, Z4
+	VPSHUFD     $0x4e, Z4, Z5
+	VPMAXUD     Z5, Z4, Z4
+	VPSHUFD     $0xb1, Z4, Z5
+	VPMAXUD     Z5, Z4, Z4
+	VPADDD      Z0, Z4, Z0
+	VPSRLD      $0x17, Z0, Z0
+	VPSUBD      Z1, Z0, Z1
+	VPSLLD      $0x17, Z1, Z1
+	XORQ        AX, AX
+
+codes:
+	MOVQ        CX, SI
+	SUBQ        AX, SI
+	MOVQ        $0x00000010, DI
+	CMPQ        SI, DI
+	CMOVQGT     DI, SI
+	MOVQ        $0x0000ffff, DI
+	BZHIQ       SI, DI, DI
+	KMOVW       DI, K1
+	VMOVDQU32.Z (BX)(AX*4), K1, Z4
+	VPMULLD     Z2, Z4, Z5
+	VPSRLD      $0x0c, Z5, Z5
+	VPADDD      Z5, Z4, Z4
+	VPSUBD      Z1, Z4, Z4
+	VPSRAD      $0x14, Z4, Z4
+	VPMAXSD     Z3, Z4, Z4
+	VPMOVDB     Z4, X4
+	VMOVDQU8    X4, K1, (DX)(AX*1)
+	ADDQ        $0x10, AX
+	CMPQ        AX, CX
+	JLT         codes
+	VMOVD       X0, AX
+	MOVL        AX, exponent+32(FP)
+	VZEROUPPER
+	RET
