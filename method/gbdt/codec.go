@@ -1,6 +1,7 @@
 package gbdt
 
 import (
+	"encoding/binary"
 	"math"
 
 	"parley/internal/linalg"
@@ -16,16 +17,28 @@ const wordBytes = 3
 const maxLeaves = 4096
 
 // Words encodes the forest as the model file's tensor named "trees". docs/formats/model.md describes the format.
+// The result has the capacity for a bias of each output, which follow it in a model's parameters.
 func (f *Forest) Words() []float32 {
-	c := stats.NewEncoder(nil)
+	c := stats.NewEncoder(make([]byte, 0, f.usualBytes()))
 	f.code(c)
 	data := append(c.Encoded(), 1, 0, 0) // the 1 marks the end of the data, and the zeros pad the last word
-	words := make([]float32, len(data)/wordBytes)
+	words := make([]float32, len(data)/wordBytes, len(data)/wordBytes+f.Outputs)
 	for i := range words {
 		b := data[wordBytes*i:]
 		words[i] = float32(int(b[0]) | int(b[1])<<8 | int(b[2])<<16)
 	}
 	return words
+}
+
+// usualBytes returns a size that the encoded forest rarely exceeds. Statistics can take many megabytes, which a growing
+// buffer would copy several times.
+func (f *Forest) usualBytes() int {
+	const leafBytes = 64 // for a leaf and a split, with a few categories
+	bytes := leafBytes * f.Leaves()
+	for _, s := range f.Statistics {
+		bytes += binary.MaxVarintLen32 * len(s.Values)
+	}
+	return bytes
 }
 
 // Decode is the inverse of Words. It checks every invariant that Forest, Feature and Node document, and returns a

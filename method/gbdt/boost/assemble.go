@@ -29,7 +29,10 @@ func (Hooks) Assemble(result resultReader, ranges int) (tail []float32, measured
 		if err != nil || len(b.tallied.edges) != len(b.Features)-b.firstStatistic() {
 			return nil, nil, errMalformed
 		}
-		numbers, repeats = t.save(forest), t.repeatsRows()
+		if numbers, err = t.save(forest); err != nil {
+			return nil, nil, err
+		}
+		repeats = t.repeatsRows()
 		for i, edges := range b.tallied.edges {
 			b.Features[b.firstStatistic()+i].Edges = edges
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg/parallel"
+	"parley/trainer"
 )
 
 // A feature with statistics has at least three columns: its category, its count and a mean. All of them follow from the
@@ -92,11 +93,14 @@ type codebook struct {
 // newCodebooks returns the codebook of each bundle, and drops the binTables that these replace.
 func (e *encoder) newCodebooks(tables [][]uint8) []codebook {
 	books := make([]codebook, len(e.bundles))
+	var buffers trainer.BufferPool[uint16]
 	parallel.Do(len(books), 4*categoryCells*len(e.targets), func(i int) {
 		b, book := e.bundles[i], &books[i]
 		bins, own := e.tallied[b.tallied].bins, tables[b.tallied*len(tables)/len(e.tallied):][:2]
 		countBins, meanBins := e.columns[b.columns[1]].size(), e.columns[b.columns[2]].size()
-		numbers := make([]uint16, byteBins*countBins*meanBins) // of the combinations, counted from 1
+		numbers := buffers.Get(byteBins * countBins * meanBins) // of the combinations, counted from 1
+		defer buffers.Put(numbers)
+		clear(numbers)
 		book.codes = make([]uint16, len(own[0]))
 		for cell := range book.codes {
 			bin, count, mean := int(bins[cell/categoryCells]), int(own[0][cell]), int(own[1][cell])

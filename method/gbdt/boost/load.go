@@ -53,7 +53,9 @@ func (l *loader) learnStatistics(tallied *report) error {
 	if err != nil {
 		return err
 	}
-	t.chooseBins(tallied.edges)
+	if err := t.chooseBins(tallied.edges); err != nil {
+		return err
+	}
 	t.books = buffer.Map(t.bins, l.encoder.newCodebooks)
 	l.statistics.Store(t)
 	return nil

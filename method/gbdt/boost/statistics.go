@@ -3,12 +3,14 @@ package boost
 import (
 	"math"
 	"slices"
+	"sync/atomic"
 
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/method/gbdt"
+	"parley/trainer"
 )
 
 // A categorical feature with many values gets statistics, which the trees split like numeric features: the count of
@@ -106,25 +108,33 @@ func (t *categorySums) eachTile(views []view, visit func(first, n int, values []
 // statistics has a job's statistics, in the order of setup.Features. It is immutable.
 type statistics struct {
 	*setup
-	sums  []categorySums        // for each of setup.Statistics.Features
+	tallies []tally // for each of setup.Statistics.Features
+	// sums has the dense form of the first tallies, which is five times as large. That of the first feature gives the
+	// sizes of the folds, and only a warm start, which looks up the categories of single rows, needs the others.
+	sums  []categorySums
 	count float64               // of all rows
 	views [][categoryCells]view // by fit, and by the fold of the rows
-	// Only training needs the bin edges of each statistic, and the binTables of each fit. chooseBins sets them.
+	// Only training needs the bin edges of each statistic, and the bins of each fit. chooseBins sets them.
 	edges [][]float32
-	bins  [][][]uint8
+	bins  [][][]uint8  // by fit and statistic; see binTables
 	books [][]codebook // by fit and bundle
 
 	earlier []inherited // in a warm start, the statistics of the earlier model
 }
 
-// newStatistics computes the statistics from the ranges' tallies. earlier is the forest of setup.initial.
+// newStatistics returns the statistics of the ranges' tallies. earlier is the forest of setup.initial.
 func newStatistics(s *setup, tallies []tally, earlier *gbdt.Forest) (*statistics, error) {
-	t := &statistics{setup: s, sums: make([]categorySums, len(s.Statistics.Features))}
-	if len(tallies) != len(t.sums) {
+	if len(tallies) != len(s.Statistics.Features) {
 		return nil, errMalformed
 	}
-	valid := make([]bool, len(tallies))
-	parallel.Do(len(tallies), 20*s.tallyWords(), func(i int) { t.sums[i], valid[i] = s.sumsOf(i, &tallies[i]) })
+	kept := 1
+	if len(earlier.Statistics) > 0 {
+		kept = len(tallies)
+	}
+	t := &statistics{setup: s, tallies: tallies, sums: make([]categorySums, kept)}
+	valid := make([]bool, kept)
+	var buffers trainer.BufferPool[float32]
+	parallel.Do(kept, 20*s.tallyWords(), func(i int) { t.sums[i], valid[i] = s.sumsOf(i, &tallies[i], &buffers) })
 	if slices.Contains(valid, false) {
 		return nil, errMalformed
 	}
@@ -133,15 +143,49 @@ func newStatistics(s *setup, tallies []tally, earlier *gbdt.Forest) (*statistics
 	return t, nil
 }
 
+// eachFeature visits the sums of all features, several at a time. The sums are valid only during their visit, since
+// the next feature reuses their memory.
+func (t *statistics) eachFeature(visit func(i int, sums *categorySums)) error {
+	var buffers trainer.BufferPool[float32]
+	var malformed atomic.Bool
+	parallel.Do(len(t.tallies), 40*t.tallyWords(), func(i int) {
+		if i < len(t.sums) {
+			visit(i, &t.sums[i])
+			return
+		}
+		sums, ok := t.sumsOf(i, &t.tallies[i], &buffers)
+		if !ok {
+			malformed.Store(true)
+			return
+		}
+		visit(i, &sums)
+		buffers.Put(sums.cells)
+	})
+	if malformed.Load() {
+		return errMalformed
+	}
+	return nil
+}
+
 // chooseBins keeps the edges that the job has recorded, if there are any. An earlier release may have chosen others.
-func (t *statistics) chooseBins(recorded [][]float32) {
-	if t.edges = recorded; len(recorded) != len(t.sums)*t.width() {
-		t.edges = make([][]float32, len(t.sums)*t.width())
-		parallel.Do(len(t.sums), 20*t.tallyWords(), t.chooseEdges)
+func (t *statistics) chooseBins(recorded [][]float32) error {
+	n := len(t.tallies) * t.width()
+	isRecorded := len(recorded) == n
+	if t.edges = recorded; !isRecorded {
+		t.edges = make([][]float32, n)
 	}
-	for fit := range t.Folds {
-		t.bins = append(t.bins, t.binTables(fit))
+	t.bins = make([][][]uint8, len(t.Folds))
+	for fit := range t.bins {
+		t.bins[fit] = make([][]uint8, n)
 	}
+	return t.eachFeature(func(i int, sums *categorySums) {
+		if !isRecorded {
+			t.chooseEdges(i, sums)
+		}
+		for fit, tables := range t.bins {
+			copy(tables[i*sums.width:], t.binTables(i, sums, fit))
+		}
+	})
 }
 
 func (t *statistics) chooseViews() {
@@ -169,9 +213,8 @@ func (t *statistics) chooseViews() {
 // chooseEdges chooses equal-frequency bins for the statistics of feature i, from the values that the training rows see.
 // It samples those at equal steps along the rows of all categories. Statistics that are only noise get a single bin,
 // since trees would waste splits on them.
-func (t *statistics) chooseEdges(i int) {
+func (t *statistics) chooseEdges(i int, sums *categorySums) {
 	const sampleRows = 1 << 14
-	sums := &t.sums[i]
 	samples, tests := make([][]float32, sums.width), make([]correlationTest, 2*len(t.Bias))
 	var means correlationTest // of all outputs together
 	step, passed := positive(t.count)/min(sampleRows, float64(t.Rows)), 0.0
@@ -234,47 +277,47 @@ func (c correlationTest) isSignificant() bool {
 	return score*score > variances*(c.xxrr-float64(2*m*c.xrr)+float64(m*m*c.rr))
 }
 
-// binTables returns the bin of each statistic in each cell, for the rows of a fit. The first index is the statistic,
+// binTables returns the bins of the statistics of feature i, for the rows of a fit. The first index is the statistic,
 // and the second is category·categoryCells + fold.
-func (t *statistics) binTables(fit int) [][]uint8 {
-	tables := make([][]uint8, len(t.edges))
-	parallel.Do(len(t.sums), 20*t.tallyWords(), func(i int) {
-		sums := &t.sums[i]
-		own, indexes := tables[i*sums.width:], make([]*edgeIndex, sums.width)
-		for j := range indexes {
-			own[j] = make([]uint8, sums.categories()*categoryCells)
-			indexes[j] = newEdgeIndex(t.edges[i*sums.width+j], sums.width)
-		}
-		var keys, bins [tileCategories * categoryCells]uint32
-		sums.eachTile(t.views[fit][:], func(first, n int, values []tile) {
-			for j, index := range indexes {
-				for fold := range categoryCells {
-					for at, x := range values[j][fold][:n] {
-						keys[at*categoryCells+fold] = sortKey(x)
-					}
+func (t *statistics) binTables(i int, sums *categorySums, fit int) [][]uint8 {
+	tables, indexes := make([][]uint8, sums.width), make([]*edgeIndex, sums.width)
+	for j := range tables {
+		tables[j] = make([]uint8, sums.categories()*categoryCells)
+		indexes[j] = newEdgeIndex(t.edges[i*sums.width+j], sums.width)
+	}
+	var keys, bins [tileCategories * categoryCells]uint32
+	sums.eachTile(t.views[fit][:], func(first, n int, values []tile) {
+		for j, index := range indexes {
+			for fold := range categoryCells {
+				for at, x := range values[j][fold][:n] {
+					keys[at*categoryCells+fold] = sortKey(x)
 				}
-				narrowTo(own[j][first*categoryCells:], index.locate(bins[:n*categoryCells], keys[:]))
 			}
-		})
+			narrowTo(tables[j][first*categoryCells:], index.locate(bins[:n*categoryCells], keys[:]))
+		}
 	})
 	return tables
 }
 
 // save adds the statistics of all rows to a forest, behind the earlier ones of each feature, and renumbers those in its
 // trees. It returns the gbdt.Node.Statistic of each new statistic.
-func (t *statistics) save(forest *gbdt.Forest) (numbers []int32) {
-	all := forest.Statistics
-	for i, feature := range t.Statistics.Features {
-		sums, first := &t.sums[i], len(all)
-		for range sums.width {
-			all = append(all, gbdt.Statistic{Feature: int32(feature), Values: make([]float32, sums.categories())})
+func (t *statistics) save(forest *gbdt.Forest) (numbers []int32, err error) {
+	added := make([]gbdt.Statistic, len(t.tallies)*t.width())
+	err = t.eachFeature(func(i int, sums *categorySums) {
+		own := added[i*sums.width:][:sums.width]
+		for j := range own {
+			own[j] = gbdt.Statistic{Feature: int32(t.Statistics.Features[i]), Values: make([]float32, sums.categories())}
 		}
-		sums.eachTile(t.views[0][:1], func(category, n int, values []tile) {
+		sums.eachTile(t.views[0][:1], func(first, n int, values []tile) {
 			for j := range values {
-				copy(all[first+j].Values[category:], values[j][0][:n])
+				copy(own[j].Values[first:], values[j][0][:n])
 			}
 		})
+	})
+	if err != nil {
+		return nil, err
 	}
+	all := slices.Concat(forest.Statistics, added)
 	order := buffer.Sequence[int](len(all))
 	slices.SortStableFunc(order, func(a, b int) int { return int(all[a].Feature - all[b].Feature) })
 	numbers, forest.Statistics = make([]int32, 1+len(all)), nil
@@ -285,5 +328,5 @@ func (t *statistics) save(forest *gbdt.Forest) (numbers []int32) {
 	for n := range forest.Splits {
 		n.Statistic = numbers[n.Statistic]
 	}
-	return numbers[len(numbers)-len(t.sums)*t.width():]
+	return numbers[len(numbers)-len(added):], nil
 }

@@ -13,6 +13,7 @@ import (
 	"parley/internal/rows/batch"
 	"parley/method/gbdt"
 	"parley/ps"
+	"parley/trainer"
 )
 
 // naiveStatistics computes the statistics of a category by their definition, from the training rows that sees accepts.
@@ -50,7 +51,8 @@ func (a *audit) addStatistics(result *trained) {
 	}
 	t, err := newStatistics(s, result.booster.tallied.tallies, new(gbdt.Forest))
 	check(a.t, err)
-	if t.chooseBins(nil); !slices.EqualFunc(t.edges, result.booster.tallied.edges, slices.Equal) {
+	check(a.t, t.chooseBins(nil))
+	if !slices.EqualFunc(t.edges, result.booster.tallied.edges, slices.Equal) {
 		a.t.Fatalf("the log has the edges %g, want %g", result.booster.tallied.edges, t.edges)
 	}
 	compare := func(got []float32, want []float64) {
@@ -62,6 +64,7 @@ func (a *audit) addStatistics(result *trained) {
 	}
 	for i, feature := range s.Statistics.Features {
 		f, width := &a.naive.features[feature], s.width()
+		sums, _ := s.sumsOf(i, &t.tallies[i], new(trainer.BufferPool[float32]))
 		for category := range f.categories + 1 {
 			var saved []float32
 			for _, x := range result.Forest().Statistics[i*width:][:width] {
@@ -77,7 +80,7 @@ func (a *audit) addStatistics(result *trained) {
 					own = 0
 				}
 				dst := a.statistics[fit][row*len(t.edges)+i*width:]
-				t.sums[i].statistics(dst, int(category), make([]float32, width), &t.views[fit][own])
+				sums.statistics(dst, int(category), make([]float32, width), &t.views[fit][own])
 				compare(dst, a.naiveStatistics(feature, category, func(i int) bool {
 					fold := int(a.folds[i])
 					return own == 0 || fold != own && fold != validating && (fold > own || !s.Statistics.ByTime)
@@ -214,7 +217,7 @@ func TestStatisticsOfCompetingRowsGetNoBins(t *testing.T) {
 			Bias: []float32{0}, Folds: []int{0}, Statistics: &statisticsSetup{Features: []int{0}},
 			Features: []binning{{}, {StatisticBins: 32}, {StatisticBins: 32}}}}
 		s.chooseViews()
-		if s.chooseEdges(0); compete != (len(s.edges[1]) == 0) {
+		if s.chooseEdges(0, &sums); compete != (len(s.edges[1]) == 0) {
 			t.Errorf("if the rows compete (%v), the mean has the edges %v", compete, s.edges[1])
 		}
 	}
@@ -253,6 +256,50 @@ func TestTilesHaveTheBitsOfSingleCategories(t *testing.T) {
 	})
 	if next != categories {
 		t.Errorf("%d categories were visited, want %d", next, categories)
+	}
+}
+
+// One tally counts whole rows, and the other has weights.
+func TestTalliesOfDifferentShiftsAddUp(t *testing.T) {
+	whole, weighted := tally{cells: 3, width: 2}, tally{cells: 3, width: 2}
+	whole.set([]int64{3 * termOne, -5, 0, 0, 8 * termOne, 6})
+	weighted.set([]int64{6, 1, 0, 9, 4, 0})
+	if want := 2 * 3; len(whole.data) != want {
+		t.Errorf("two cells of small counts take %d bytes, want %d", len(whole.data), want)
+	}
+	totals, sums := mergeTallies(slices.Concat(encode(whole.code), encode(weighted.code))), make([]int64, 6)
+	want := []int64{3*termOne + 6, -4, 0, 9, 8*termOne + 4, 6}
+	if len(totals) != 1 || !addTally(sums, &totals[0], []int64{1, 1}) || !slices.Equal(sums, want) {
+		t.Errorf("the sums are %v, want %v", sums, want)
+	}
+}
+
+// The sums of each feature after the first take the memory of an earlier one, and are checked only when they are used.
+func TestEachFeatureGetsItsOwnSums(t *testing.T) {
+	const features = 40 // more than there are cores, so that memory is reused
+	s := &setup{Bias: []float32{0}, Folds: []int{0}, Statistics: &statisticsSetup{Residual: 1}}
+	var tallies []tally
+	var want [features][]float32
+	for i := range features {
+		s.Features = append(s.Features, binning{Feature: gbdt.Feature{End: features}})
+		s.Statistics.Features = append(s.Statistics.Features, i)
+		own := s.emptyTally(i)
+		sums := make([]int64, own.cells*own.width)
+		want[i] = make([]float32, len(sums))
+		sums[i], want[i][i] = termOne, 1
+		own.set(sums)
+		tallies = append(tallies, own)
+	}
+	all, err := newStatistics(s, tallies, new(gbdt.Forest))
+	check(t, err)
+	check(t, all.eachFeature(func(i int, sums *categorySums) {
+		if !slices.Equal(sums.cells, want[i]) {
+			t.Errorf("feature %d has the sums of another", i)
+		}
+	}))
+	tallies[features-1].data = []byte{0}
+	if _, err := all.save(new(gbdt.Forest)); param.KindOf(err) != param.Corrupt {
+		t.Errorf("a tally that is cut short gives the error %v", err)
 	}
 }
 

@@ -49,7 +49,11 @@ func rowTerms(null *gbdt.Model, bias []float32, rows *batch.CSR, margins []float
 
 // Terms are summed in fixed point, with termOne steps for the term of a typical row. maxTerm keeps the sums of 2³² rows
 // within 63 bits, and only clips outliers of over 250,000 times the usual size.
-const termOne, maxTerm = 1 << 12, 1 << 30
+const (
+	termBits = 12
+	termOne  = 1 << termBits
+	maxTerm  = 1 << 30
+)
 
 // unit returns the size of a step of term j, in the units of categorySums.
 func (s *statisticsSetup) unit(j int) float64 {
@@ -74,27 +78,39 @@ func (s *statisticsSetup) quantize(dst []int32, terms []float64) {
 type tally struct {
 	index        int // into statisticsSetup.Features
 	cells, width int
-	data         []byte
+	// countShift is the number of low bits that are 0 in the first sum of all cells, and so are not stored. Without
+	// weights, that sum is a number of rows times termOne, and then mostly takes one byte in place of two or three.
+	countShift int
+	data       []byte
 }
 
 func (t *tally) code(c *stats.Codec) {
-	stats.CodeInts(c, &t.index, &t.cells, &t.width)
-	c.Require(t.width > 0 && t.cells > 0 && t.cells <= maxIntegers/max(1, t.width))
+	const widths = 1 << 8 // the countShift shares an integer with the width, and is 0 in the checkpoints of release 0.6.0
+	format := t.countShift*widths + t.width
+	stats.CodeInts(c, &t.index, &t.cells, &format)
+	t.countShift, t.width = format/widths, format%widths
+	c.Require(t.width > 0 && t.cells > 0 && t.cells <= maxIntegers/max(1, t.width) && t.countShift <= termBits)
 	t.data = c.Bytes(t.data)
 }
 
 // set stores dense sums.
 func (t *tally) set(sums []int64) {
+	counts := int64(termOne) // this bit limits the shift
+	for at := 0; at < len(sums); at += t.width {
+		counts |= sums[at]
+	}
+	t.countShift = bits.TrailingZeros64(uint64(counts))
 	data, next := make([]byte, 0, len(sums)), 0
 	for cell := range t.cells {
 		own := sums[cell*t.width:][:t.width]
-		if !slices.ContainsFunc(own, func(x int64) bool { return x != 0 }) {
+		if own[0] == 0 && !slices.ContainsFunc(own[1:], func(x int64) bool { return x != 0 }) {
 			continue
 		}
 		data = binary.AppendUvarint(data, uint64(cell-next))
 		next = cell + 1
-		for _, x := range own {
-			data = binary.AppendUvarint(data, uint64(x<<1^x>>63)) // zigzag encoding keeps small negative numbers short
+		data = binary.AppendVarint(data, own[0]>>t.countShift)
+		for _, x := range own[1:] {
+			data = binary.AppendVarint(data, x)
 		}
 	}
 	t.data = data
@@ -114,6 +130,8 @@ func (t *tally) fill(buffers *trainer.BufferPool[int64], count func(sums []int64
 // are well-formed.
 func addTally[Sum int64 | float32, Factor int64 | float64](sums []Sum, t *tally, factors []Factor) bool {
 	data, width := t.data, len(factors)
+	factors = slices.Clone(factors)
+	factors[0] *= Factor(int64(1) << t.countShift)
 	for at, cell := 0, 0; at < len(data); cell++ {
 		gap, end := readUvarint(data, at)
 		if cell += int(min(gap, uint64(t.cells))); end < 0 || (cell+1)*width > len(sums) {
@@ -125,7 +143,7 @@ func addTally[Sum int64 | float32, Factor int64 | float64](sums []Sum, t *tally,
 			if x, end = readUvarint(data, end); end < 0 {
 				return false
 			}
-			own[j] += Sum(Factor(int64(x>>1)^-int64(x&1)) * factor)
+			own[j] += Sum(Factor(int64(x>>1)^-int64(x&1)) * factor) // undoes the zigzag encoding
 		}
 		at = end
 	}
@@ -234,13 +252,15 @@ func mergeTallies(encoded []byte) []tally {
 	return totals
 }
 
-// sumsOf converts the total tally of feature s.Statistics.Features[i] to floats, and reports whether it is well-formed.
-func (s *setup) sumsOf(i int, t *tally) (categorySums, bool) {
+// sumsOf converts the total tally of feature s.Statistics.Features[i] to floats, in memory from buffers. It reports
+// whether the tally is well-formed.
+func (s *setup) sumsOf(i int, t *tally, buffers *trainer.BufferPool[float32]) (categorySums, bool) {
 	want := s.emptyTally(i)
 	if t.index != i || t.cells != want.cells || t.width != want.width {
 		return categorySums{}, false
 	}
-	sums := categorySums{t.width, make([]float32, t.cells*t.width)}
+	sums := categorySums{t.width, buffers.Get(t.cells * t.width)}
+	clear(sums.cells)
 	units := make([]float64, t.width)
 	for j := range units {
 		units[j] = s.Statistics.unit(j)
