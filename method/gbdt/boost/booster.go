@@ -147,6 +147,9 @@ func (b *booster) requestRoots(totals []float64) {
 	for i, g := range b.growers {
 		g.meanGradient = totals[firstTreeTotal+2*i] / float64(b.Rows)
 		g.scale = scaleOf(b.Rows, totals[firstTreeTotal+2*i], totals[firstTreeTotal+2*i+1])
+		if b.RowBits > 0 {
+			g.coarsen(b.RowBits, g.meanGradient, totals[firstTreeTotal+2*i+1]/float64(b.Rows))
+		}
 		b.requests = append(b.requests, request{scale: g.scale, sample: g.sample, tree: i, nodes: []leaf{g.nodes[0].leaf}})
 	}
 }

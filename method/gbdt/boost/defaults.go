@@ -73,7 +73,7 @@ func newSetup(p *plan.Plan, sample *batch.CSR, features int) *setup {
 		Rate:           givenOr(j, "optimizer.rate", j.Optimizer.Rate, auto.rate),
 		RowFraction:    givenOr(j, "model.row_fraction", m.RowFraction, auto.rowFraction),
 		ColumnFraction: givenOr(j, "model.column_fraction", m.ColumnFraction, auto.columnFraction)}
-	s.Long = p.TrainRows >= longRows
+	s.Long, s.RowBits = p.TrainRows >= longRows, rowBits(p)
 	if m.Depth > 0 {
 		s.Leaves = min(s.Leaves, 1<<min(m.Depth, 30))
 	}
@@ -81,6 +81,29 @@ func newSetup(p *plan.Plan, sample *batch.CSR, features int) *setup {
 	s.regularize(p)
 	s.validate(p, auto.folds, p.Train.Folds == nil || hasManyGroups(p, sample))
 	return s
+}
+
+// rowBits chooses setup.RowBits. Less precision shortens the pushes, which limit a large job on a cluster. It is safe
+// for classification without weights, where no gradient exceeds 1. With other losses or with weights, a few huge rows
+// may make up the mean, and most others would round to 0.
+func rowBits(p *plan.Plan) int {
+	const (
+		// Rounding then changes a row by at most 1/8192 of the mean, far less than the noise of any leaf's rows.
+		coarse = 12
+		// Smaller jobs gain little from a cluster.
+		leastRows = 1 << 18
+	)
+	loss := p.Job.Model.RowLoss()
+	classifies := loss.Formula == nil && (loss.Name == "logistic" || loss.Labels == objective.Classes)
+	if p.TrainRows < leastRows || !classifies || hasWeights(p) {
+		return 0
+	}
+	return coarse
+}
+
+// hasWeights reports whether the rows of a job may have weights. Those of a sparse file are in its lines.
+func hasWeights(p *plan.Plan) bool {
+	return p.Job.Data.Weight != nil || p.Job.Model.ClassWeight != "" || p.Train.Sparse
 }
 
 // nullMargins returns the initial margin of each output: that of the best constant model, shifted by the logarithms of

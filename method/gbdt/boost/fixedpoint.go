@@ -48,6 +48,13 @@ func newScale(rows int64, gradients, hessians float64) scale {
 		hessianUnit: math.Ldexp(hessians+tiny, -min(valueBits, shift-2)), shift: uint64(shift)}
 }
 
+// coarsen enlarges the units where they are finer than rowBits bits of the mean absolute gradient or the mean Hessian of
+// a row. Every bit that it takes from a unit is one less in each bin that a trainer pushes.
+func (f *scale) coarsen(rowBits int, gradient, hessian float64) {
+	f.gradientUnit = max(f.gradientUnit, math.Ldexp(gradient, -rowBits))
+	f.hessianUnit = max(f.hessianUnit, math.Ldexp(hessian, -rowBits))
+}
+
 func (f *scale) rows(s sums) int64       { return int64(s.packed >> (f.shift & 63)) }
 func (f *scale) gradient(s sums) float64 { return float64(float64(s.gradient) * f.gradientUnit) }
 

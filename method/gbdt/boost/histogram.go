@@ -234,7 +234,7 @@ func buildHistograms(parts [][]float32, l *layout, ranges []rangeColumns, reques
 				clear(built[words*l.offsets[c] : words*l.offsets[c+1]])
 			}
 		}
-		sent := false
+		mean, sent := r.meanHessian(built, l.columns), false
 		for j := range parts {
 			own := built
 			if len(parts) > 1 {
@@ -244,7 +244,7 @@ func buildHistograms(parts [][]float32, l *layout, ranges []rangeColumns, reques
 				}
 				own = s.ofRange
 			}
-			s.packed = r.pack(binary.LittleEndian.AppendUint32(s.packed[:0], uint32(p.request)), own)
+			s.packed = r.pack(binary.LittleEndian.AppendUint32(s.packed[:0], uint32(p.request)), own, mean)
 			appending[j].Lock()
 			parts[j] = appendSection(parts[j], s.packed)
 			sent = sendAhead != nil && sendAhead(j) || sent

@@ -41,7 +41,7 @@ var kernelCases = map[string]func(r *rand.Rand, n int) any{
 	},
 	"pack": func(r *rand.Rand, n int) any {
 		s, bins := randomNode(r, n)
-		return s.pack(nil, buffer.View[int64](bins))
+		return s.pack(nil, buffer.View[int64](bins), 0)
 	},
 	"gather": func(r *rand.Rand, n int) any {
 		dst := make([]uint64, n)

@@ -373,7 +373,7 @@ func (l *loader) carveCodes(k *block, a *arena, tallies bool) {
 		k.codes[fit].wide = wide
 	}
 	k.labels, k.folds = vector[float32](a, 1), vector[uint8](a, 1)
-	if p.Job.Data.Weight != nil || p.Job.Model.ClassWeight != "" || p.Train.Sparse {
+	if hasWeights(p) {
 		k.weights = vector[float32](a, 1)
 	}
 	if p.Job.Model.RowLoss().Ranks {

@@ -41,9 +41,14 @@ func (f *scale) capacity() int { return 1<<(64-f.shift) - 1 }
 // empty adds short bins to long ones, and clears them.
 func (f *scale) empty(dst []longBin, src []sums) {
 	for i, s := range src {
-		dst[i] = dst[i].plus(longBin{s.gradient, int64(s.packed & (1<<f.shift - 1)), f.rows(s)})
+		dst[i] = dst[i].plus(f.lengthen(s))
 	}
 	clear(src)
+}
+
+// lengthen converts a short bin to a long one.
+func (f *scale) lengthen(s sums) longBin {
+	return longBin{s.gradient, int64(s.packed & (1<<f.shift - 1)), f.rows(s)}
 }
 
 // searchLong is like search, but for long bins. It finds the split in rounded short bins, and then sums its two sides

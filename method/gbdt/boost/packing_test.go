@@ -3,6 +3,7 @@ package boost
 import (
 	"context"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -14,11 +15,12 @@ import (
 	"parley/trainer"
 )
 
-// randomHistogram has the given share of non-empty bins, whose sums have up to the given number of bits.
-func randomHistogram(r *rand.Rand, f *scale, bins int, filled float64, width uint64) (histogram []int64) {
+// randomHistogram has the given share of non-empty bins, whose sums have up to the given number of bits. As in a real
+// one, a bin's Hessian is within the scale, and so is its rows times mean.
+func randomHistogram(r *rand.Rand, f *scale, bins int, filled float64, width, mean uint64) (histogram []int64) {
 	for range bins {
-		gradient, hessian := int64(r.Uint64())>>(64-width), r.Uint64()>>(64-min(width, f.shift))
-		rows := max(1, r.Uint64()>>(64-min(width, 64-f.shift)))
+		gradient, hessian := int64(r.Uint64())>>(64-min(width, 63)), r.Uint64()>>(64-min(width, f.shift-1))
+		rows := max(1, min(r.Uint64()>>(64-min(width, 64-f.shift)), 1<<(f.shift-1)/(mean+1)))
 		switch {
 		case r.Float64() >= filled:
 			histogram = append(histogram, make([]int64, binWords(f.long))...)
@@ -35,11 +37,12 @@ func TestPackingIsExact(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 3000 {
 		f, bins := &scale{shift: 32 + r.Uint64N(32), long: r.IntN(2) == 0}, r.IntN(200)
-		sent := randomHistogram(r, f, bins, float64(r.IntN(5))/4, 1+r.Uint64N(64))
-		got := randomHistogram(r, f, bins, 0.5, 20)
+		mean := r.Uint64() >> (64 - r.Uint64N(f.shift))
+		sent := randomHistogram(r, f, bins, float64(r.IntN(5))/4, 1+r.Uint64N(64), mean)
+		got := randomHistogram(r, f, bins, 0.5, 20, 0)
 		want := make([]int64, len(got))
 		add(want, got, sent)
-		data := slices.Clip(f.pack([]byte{7}, sent))[1:]
+		data := slices.Clip(f.pack([]byte{7}, sent, mean))[1:]
 		if !isPacked(data, bins) || isPacked(data[:len(data)-1], bins) || isPacked(data, bins+groupBins) {
 			t.Fatalf("%+v, %d bins: the packed form is not recognized by its length", f, bins)
 		}
@@ -48,6 +51,27 @@ func TestPackingIsExact(t *testing.T) {
 		}
 		if f.addPacked(got, data); !slices.Equal(got, want) {
 			t.Fatalf("%+v: the sum is %x, want %x", f, got, want)
+		}
+	}
+}
+
+// Each bin has 1 to 3 rows, with a Hessian of a million each, so its gradient and its rows need a byte each at most.
+func TestEqualHessiansTakeNoBytes(t *testing.T) {
+	const hessian = 1_000_000
+	columns := []column{{digits: []digit{{bins: groupBins, stride: 1}}}}
+	for _, long := range []bool{false, true} {
+		r := &request{scale: scale{shift: 40, long: long}, sample: sampleFeatures(0, 1, 1)}
+		var histogram []int64
+		for bin := range int64(groupBins) {
+			if rows := 1 + bin%3; long {
+				histogram = append(histogram, -bin, rows*hessian, rows)
+			} else {
+				histogram = append(histogram, -bin, rows<<r.shift+rows*hessian)
+			}
+		}
+		data := r.pack(nil, histogram, r.meanHessian(histogram, columns))
+		if want := meanBytes + groupHeaderBytes + 2*groupBins + packedPadding; len(data) != want {
+			t.Errorf("long %v: the histogram takes %d bytes, want %d", long, len(data), want)
 		}
 	}
 }
@@ -105,6 +129,29 @@ func TestTrafficShrinksWithRowsAndColumns(t *testing.T) {
 	}
 }
 
+func TestCoarseUnitsShortenPushesAndKeepTheMargins(t *testing.T) {
+	for _, long := range []bool{false, true} {
+		var bytes [2]int
+		var margins [2][]float64
+		for i, bits := range []int{0, setupFor(longRows).RowBits} {
+			p := newProblem(t, recipe{loss: "logistic", features: "xa", rows: 1000, keys: "model.trees=3 model.leaves=4 run.ranges=1"})
+			p.reshape(t, func(s *setup) { s.Long, s.RowBits = long, bits })
+			for _, push := range recordPushes(t, p) {
+				c, _ := parseContribution(push.Change)
+				bytes[i] += 4 * len(c.packed)
+			}
+			model := p.newCluster(t).train(t)
+			margins[i] = model.Margins(p.all, model.tail)
+		}
+		if 3*bytes[1] > 2*bytes[0] {
+			t.Errorf("long %v: coarse histograms take %d bytes, and fine ones %d", long, bytes[1], bytes[0])
+		}
+		if !slices.EqualFunc(margins[0], margins[1], func(x, y float64) bool { return math.Abs(x-y) < 1e-4 }) {
+			t.Errorf("long %v: the margins differ", long)
+		}
+	}
+}
+
 // A range rejects a run of workers that it does not take as a team, and its members then push one by one.
 func TestRangesTakeAnyRunOfWorkers(t *testing.T) {
 	p := newProblem(t, recipe{loss: "mse", features: "a", keys: "model.trees=1 run.workers=5"})
@@ -154,11 +201,11 @@ func FuzzPush(f *testing.F) {
 
 func BenchmarkPacking(b *testing.B) {
 	f := &scale{shift: 41}
-	histogram := randomHistogram(rand.New(rand.NewPCG(1, 2)), f, 7680, 0.85, 20)
-	data := f.pack(nil, histogram)
+	histogram := randomHistogram(rand.New(rand.NewPCG(1, 2)), f, 7680, 0.85, 20, 0)
+	data := f.pack(nil, histogram, 0)
 	b.Run("pack-7680", func(b *testing.B) {
 		for b.Loop() {
-			data = f.pack(data[:0], histogram)
+			data = f.pack(data[:0], histogram, 0)
 		}
 	})
 	b.Run("add-7680", func(b *testing.B) {

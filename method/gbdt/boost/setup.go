@@ -23,6 +23,9 @@ type setup struct {
 
 	// Long says that histograms consist of longBin.
 	Long bool `json:",omitempty"`
+	// RowBits is the precision of a row's derivatives in histograms: their mean size is 2^RowBits units. With 0, they
+	// are as precise as the bins allow.
+	RowBits int `json:",omitempty"`
 	// Dealt says that the ranges take turns at the columns. In the checkpoints of release 0.5.0 and earlier, each has
 	// the histograms of consecutive ones.
 	Dealt bool `json:",omitempty"`
@@ -63,11 +66,11 @@ func setupOf(train *plan.Manifest) (s *setup) {
 }
 
 // continues reports whether a job with this setup can go on with the setup in a log. They may differ only where
-// releases choose differently and the loaded rows do not depend on it: in the format of the bins, in the schedule that
-// follows from their size, in the columns of each range, and in one rule of early stopping.
+// releases choose differently and the loaded rows do not depend on it: in the format and precision of the bins, in the
+// schedule that follows from their size, in the columns of each range, and in one rule of early stopping.
 func (s setup) continues(logged *setup) bool {
 	s.Long, s.Outputs, s.Rounds, s.Width = logged.Long, logged.Outputs, logged.Rounds, logged.Width
-	s.Stop.RowShare, s.Dealt = logged.Stop.RowShare, logged.Dealt
+	s.Stop.RowShare, s.Dealt, s.RowBits = logged.Stop.RowShare, logged.Dealt, logged.RowBits
 	return reflect.DeepEqual(&s, logged)
 }
 

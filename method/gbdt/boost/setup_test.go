@@ -24,10 +24,33 @@ func TestLargeDataHasLongBins(t *testing.T) {
 	}
 }
 
-// A job of release 0.3.0 has neither long bins nor RowShare in its log, and goes on with that setup.
+func TestOnlyLargeClassificationsWithoutWeightsAreCoarse(t *testing.T) {
+	for name, c := range map[string]struct {
+		model  job.Model
+		rows   int64
+		sparse bool
+		coarse bool
+	}{
+		"two classes":   {model: job.Model{Loss: "logistic"}, rows: 1e6, coarse: true},
+		"many classes":  {model: job.Model{Loss: "softmax"}, rows: 1e6, coarse: true},
+		"few rows":      {model: job.Model{Loss: "logistic"}, rows: 1e5},
+		"a regression":  {model: job.Model{Loss: "mse"}, rows: 1e6},
+		"counts":        {model: job.Model{Loss: "poisson"}, rows: 1e6},
+		"class weights": {model: job.Model{Loss: "logistic", ClassWeight: "balanced"}, rows: 1e6},
+		"sparse rows":   {model: job.Model{Loss: "logistic"}, rows: 1e6, sparse: true},
+	} {
+		c.model.Kind = "gbdt"
+		p := &plan.Plan{Job: &job.Job{Model: c.model}, Train: &plan.Manifest{Sparse: c.sparse}, TrainRows: c.rows}
+		if got := rowBits(p); got > 0 != c.coarse {
+			t.Errorf("%s: a row keeps %d bits", name, got)
+		}
+	}
+}
+
+// A job of release 0.3.0 has no long bins, RowBits or RowShare in its log, and goes on with that setup.
 func TestSetupOfEarlierRelease(t *testing.T) {
 	earlier, today := setupFor(longRows), setupFor(longRows)
-	earlier.Long, earlier.Stop.RowShare = false, 0
+	earlier.Long, earlier.RowBits, earlier.Stop.RowShare = false, 0, 0
 	if !today.continues(earlier) {
 		t.Error("the earlier setup is refused")
 	}
