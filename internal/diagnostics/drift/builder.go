@@ -159,17 +159,18 @@ func (b *Builder) Baseline(whole bool, name func(column uint32) string) *Baselin
 		}
 		out.Columns = append(out.Columns, c)
 	}
-	features := slices.SortedFunc(maps.Keys(b.sparse), func(x, y uint32) int {
-		return cmp.Or(b.sparse[y].len()-b.sparse[x].len(), cmp.Compare(x, y))
+	features := slices.SortedFunc(maps.Values(b.sparse), func(x, y *sparseColumn) int {
+		return cmp.Or(y.len()-x.len(), cmp.Compare(x.column, y.column))
 	})
 	features = features[:min(len(features), maxFeatures)]
-	slices.Sort(features)
+	slices.SortFunc(features, func(x, y *sparseColumn) int { return cmp.Compare(x.column, y.column) })
 	var numbers []float64
-	for _, column := range features {
-		numbers = append(numbers[:0], b.sparse[column].others...)
-		for range b.sparse[column].ones {
+	for _, f := range features {
+		numbers = append(numbers[:0], f.others...)
+		for range f.ones {
 			numbers = append(numbers, 1)
 		}
+		column := f.column
 		c := numberColumn(numbers, b.rows-int64(len(numbers)))
 		c.Name, c.Feature = name(column), &column
 		out.Columns = append(out.Columns, c)
