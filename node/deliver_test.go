@@ -94,10 +94,12 @@ func TestDelivered(t *testing.T) {
 	})
 
 	elsewhere := filepath.Join(outputs, "b")
-	id := submit(elsewhere, false, "run.epochs=300")
-	if err := os.RemoveAll(elsewhere); err != nil { // as if it were on another machine
-		t.Fatal(err)
-	}
+	c.network.(*gatedNetwork).set(1, func() {
+		if err := os.RemoveAll(elsewhere); err != nil { // as if it were on another machine
+			t.Error(err)
+		}
+	})
+	id := submit(elsewhere, false)
 	until("nobody sees the output", func() bool { return strings.Contains(warning(id), "no node sees the output") })
 	if _, err := artifact.Open(elsewhere); err == nil {
 		t.Error("a model was written where no claim is")

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/bits"
@@ -12,12 +13,17 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
 	"parley/predict"
+	parleyv1 "parley/proto/parley/v1"
 )
+
+// fixedAdaGrad has a learning rate, since the search for one would take most of the time of a job on distinctRows.
+const fixedAdaGrad = "optimizer={kind: adagrad, rate: 0.1}"
 
 // distinctRows writes 4,000 rows of 30 features, no two of which are the same.
 func distinctRows(t *testing.T) string {
@@ -112,7 +118,7 @@ func TestOutOfMemory(t *testing.T) {
 	c.start("coordinator", "ps", "ps", "trainer")
 	g := c.network.(*gatedNetwork)
 	for name, model := range map[string]string{"growing": "{kind: fm, loss: logistic, rank: 32, l2: 0}", "dense": "{kind: logistic, l2: 0.001}"} {
-		large := jobOf(t, wide, "name="+name, "data.hash=22", "model="+model, "optimizer=adagrad", "run.batch=64")
+		large := jobOf(t, wide, "name="+name, "data.hash=22", "model="+model, fixedAdaGrad, "run.batch=64")
 		var fault error
 		small, w := c.report(jobOf(t, dataset(t, 900), long), func() {
 			g.mu.Lock()
@@ -138,7 +144,7 @@ func TestResumeAfterFailedEvaluation(t *testing.T) {
 	c.memory = func() (int64, int64) { return used.Load(), 1000e6 }
 	c.start("coordinator", "ps,trainer")
 	wide := distinctRows(t)
-	keys := []string{"model={kind: fm, loss: logistic, rank: 7, l2: 0.001}", "optimizer=adagrad",
+	keys := []string{"model={kind: fm, loss: logistic, rank: 7, l2: 0.001}", fixedAdaGrad,
 		"run={batch: 40, epochs: 1, workers: 1, ranges: 8}"}
 	want, _ := c.report(jobOf(t, wide, keys...), nil)
 	j := jobOf(t, wide, keys...)
@@ -191,13 +197,21 @@ func TestEvaluationInParts(t *testing.T) {
 func TestJobsThatFitOnlyApart(t *testing.T) {
 	skipIfShort(t)
 	wide := distinctRows(t)
-	keys := []string{"model={kind: fm, loss: logistic, rank: 15, l2: 0}", "optimizer=adagrad",
-		"run={batch: 4000, epochs: 10, workers: 1}"}
-	c := &testCluster{t: t, network: &gatedNetwork{Network: rpc.NewInProcess()}}
+	keys := []string{"model={kind: fm, loss: logistic, rank: 15, l2: 0}", fixedAdaGrad,
+		"run={batch: 4000, epochs: 2, workers: 1}"}
+	gate := &gatedNetwork{Network: rpc.NewInProcess()}
+	c := &testCluster{t: t, network: gate}
 	c.memory = func() (used, limit int64) { return 1e6, 160e6 }
 	c.start("coordinator", "ps,trainer")
 	want, _ := c.report(jobOf(t, wide, keys...), nil)
 	cl, requeued := c.connect(), 0
+	gate.set(1, func() { // the job that gets the memory is held until the other two have met it
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancel()
+		if err := until(ctx, cl, twoWaitForMemory); err != nil {
+			t.Error(err)
+		}
+	})
 	var ids []string
 	for range 3 {
 		id, err := cl.Submit(t.Context(), jobOf(t, wide, keys...), false)
@@ -217,6 +231,16 @@ func TestJobsThatFitOnlyApart(t *testing.T) {
 	if requeued == 0 {
 		t.Error("no job has waited")
 	}
+}
+
+func twoWaitForMemory(jobs map[string]*parleyv1.JobStatus) bool {
+	waiting := 0
+	for _, j := range jobs {
+		if strings.Contains(j.GetWhy(), "waits for memory") {
+			waiting++
+		}
+	}
+	return waiting >= 2
 }
 
 // TestActivations: the values of a network's hidden units count for a batch, although its parameters are few.
