@@ -22,7 +22,7 @@ type buildInfo struct {
 	Go       string `json:"go"`
 	Platform string `json:"platform"`
 	Kernels  string `json:"kernels"`  // used on this CPU
-	Protocol int    `json:"protocol"` // between nodes
+	Protocol uint32 `json:"protocol"` // between nodes
 }
 
 func versionCommand() *cobra.Command {

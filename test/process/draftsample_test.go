@@ -8,7 +8,7 @@ import (
 )
 
 // smallSample is the environment variable with which a command samples data of more than 50,000 rows.
-// TestMain builds the command with testdata/smallsample.go, which reads it.
+// TestMain builds the command with testdata/testhooks.go, which reads it.
 const smallSample = "PARLEY_TEST_SMALL_SAMPLE"
 
 // TestDraftFromASample trains on two files that are sorted by label. A few rows in the last one are unlike the others,

@@ -39,7 +39,7 @@ func runTests(m *testing.M) int {
 	os.Setenv("XDG_CACHE_HOME", filepath.Join(dir, "cache")) // commands keep parsed rows there
 	if os.Getenv(conformanceRunVariable) == "" {             // the child process of checkThroughFaults runs no command
 		var err error
-		builtBinary, err = buildParley(dir, "cmd/parley/smallsample.go", "testdata/smallsample.go")
+		builtBinary, err = buildParley(dir)
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			return 1
@@ -48,11 +48,11 @@ func runTests(m *testing.M) int {
 	return m.Run()
 }
 
-// buildParley builds the command in dir, as if a file of the module had the text of the file replacement.
+// buildParley builds the command in dir, with testdata/testhooks.go as one more of its files.
 // The command has the race detector if the tests do.
-func buildParley(dir, file, replacement string) (program string, err error) {
+func buildParley(dir string) (program string, err error) {
 	program, overlay := filepath.Join(dir, "parley"), filepath.Join(dir, "overlay.json")
-	replace := map[string]string{file: panics.Must(filepath.Abs(replacement))}
+	replace := map[string]string{"cmd/parley/testhooks.go": panics.Must(filepath.Abs("testdata/testhooks.go"))}
 	if err := os.WriteFile(overlay, panics.Must(json.Marshal(map[string]any{"Replace": replace})), 0o644); err != nil {
 		return "", err
 	}

@@ -1,51 +1,37 @@
 package process
 
 import (
-	"fmt"
+	"encoding/json"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
 
 	"parley/internal/net/protocol"
 )
 
-// nextBuild builds Parley with the next version of the protocol between nodes.
-func nextBuild(t *testing.T) string {
-	t.Helper()
-	path, err := filepath.Abs("../../internal/net/protocol/protocol.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	line := "const Version = %d\n"
-	raised := strings.Replace(string(text), fmt.Sprintf(line, protocol.Version), fmt.Sprintf(line, protocol.Version+1), 1)
-	if raised == string(text) {
-		t.Fatalf("%s does not have the version as a constant", path)
-	}
-	dir := t.TempDir()
-	file := filepath.Join(dir, "protocol.go")
-	succeed(t, os.WriteFile(file, []byte(raised), 0o644))
-	program, err := buildParley(dir, path, file)
-	succeed(t, err)
-	return program
+// nextBuild returns a command that has the next version of the protocol between nodes (testdata/testhooks.go).
+func nextBuild(args ...string) *exec.Cmd {
+	c := exec.Command(parleyBinary(), args...)
+	c.Env = append(os.Environ(), "PARLEY_TEST_NEXT_PROTOCOL=1")
+	c.SysProcAttr = diesWithTests()
+	return c
 }
 
 // TestUpgrade: all nodes are replaced by those of the next build while a job runs, and it goes back nowhere.
 func TestUpgrade(t *testing.T) {
 	longTest(t)
 	skipUnderRace(t)
-	program := nextBuild(t)
+	out, err := nextBuild("version", "--json").Output()
+	succeed(t, err)
+	var next struct{ Protocol uint32 }
+	succeed(t, json.Unmarshal(out, &next))
+	if next.Protocol != protocol.Version+1 {
+		t.Fatalf("the next build has the protocol %d", next.Protocol)
+	}
 	f := startFaulty(t)
 	start := func(args ...string) *agentProcess {
-		c := exec.Command(program, append([]string{"agent"}, f.throttle.flags(args...)...)...)
-		c.SysProcAttr = diesWithTests()
-		return startAgentCommand(t, c)
+		return startAgentCommand(t, nextBuild(append([]string{"agent"}, f.throttle.flags(args...)...)...))
 	}
 	leave := func(a *agentProcess) {
 		t.Helper()

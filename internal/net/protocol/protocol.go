@@ -16,7 +16,9 @@ import (
 // Builds of neighbouring versions work together, so that the nodes of a cluster can be replaced one
 // after the other while jobs run. Raise it for a change that an older build would misunderstand. The
 // new build must leave this change out as long as it speaks with nodes of the version before.
-const Version = 3
+//
+// It is a variable only so that the test of an upgrade can raise it without compiling the command again.
+var Version uint32 = 3
 
 // OrphanAge is how long nodes keep working on their jobs without a coordinator. A restart takes seconds, so a
 // coordinator that is gone for longer is assumed to have abandoned them. Coordinators rely on this limit, and commands
