@@ -16,8 +16,9 @@ new=$work/new
 trap 'rm -rf "$work"' EXIT
 # shellcheck disable=SC2046
 go -C tools run -trimpath ./protogen ../proto "$new/proto" $(find proto -name '*.proto' | cut -d / -f 2- | sort)
-# kernelgen takes about a minute to compile. Unlike go run, this shares the result with go vet and go test.
-go -C tools build -trimpath -buildvcs=false -o "$work/kernelgen" ./kernelgen
+# With optimization, the compiler takes a minute to inline avo's thousands of instructions into kernelgen.
+go -C tools build -trimpath -buildvcs=false -gcflags='github.com/mmcloughlin/avo/...=-N -l -dwarf=false' \
+	-o "$work/kernelgen" ./kernelgen
 "$work/kernelgen" "$new"
 
 # The committed .pb.go files are listed too, to find those whose source is gone.

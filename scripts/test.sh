@@ -35,7 +35,7 @@ export GOFLAGS
 
 # --all runs each test once. The packages that are not named here have the race detector if they are concurrent.
 # The tests of these packages depend on real time. They run one package at a time, so that they always find a free core.
-real_time=(. ./node/... ./runner ./serve/... ./ps/ps... ./internal/net/{pki,reach,rpc})
+real_time=(. ./node/... ./runner ./predict/evaluate ./serve/... ./ps/ps... ./internal/net/{pki,reach,rpc})
 # These are CPU-bound and many times slower under the race detector, which sees their code in their callers' tests.
 # They have no timeouts, so they run in the background.
 cpu_bound=(./test/sim ./ps ./internal/{linalg,plan,text,net/wire,testing/...,numeric/expression/symbolic}
@@ -162,10 +162,11 @@ go_test() {
 }
 
 # The race detector needs a build of its own. That is faster without debug information, and without optimizing the large
-# clients in which tests spend little time.
+# libraries in which tests spend little time.
 race_test() {
 	local pattern flags=(-gcflags=all=-dwarf=false)
-	for pattern in go.mongodb.org github.com/{aws,colinmarc,jackc,miekg,minio/minio-go,twmb/franz-go/pkg/kmsg}; do
+	for pattern in go.mongodb.org gorgonia.org \
+		github.com/{apache,aws,colinmarc,gogo,jackc,jcmturner,miekg,minio/minio-go,twmb/franz-go}; do
 		flags+=("-gcflags=$pattern/...=-N -l -dwarf=false")
 	done
 	if [ "$has_cgo" = 1 ]; then
@@ -215,18 +216,21 @@ sort_packages() {
 	done <<<"$others"
 }
 
-# test_concurrent AT-ONCE PACKAGE... runs tests under the race detector, and then the CPU-bound ones without it.
-# For those, only the packages that have one are linked.
+# test_concurrent AT-ONCE PACKAGE... runs tests under the race detector, except the CPU-bound ones.
 test_concurrent() {
-	local dir again=() code=0
-	race_test -p "$1" -skip "^($cpu_bound_tests)\$" "${@:2}" || code=1
+	race_test -p "$1" -skip "^($cpu_bound_tests)\$" "${@:2}"
+}
+
+# test_cpu_bound AT-ONCE PACKAGE... runs the tests that test_concurrent leaves out, without the race detector.
+# Only the packages that have one are linked.
+test_cpu_bound() {
+	local dir packages=()
 	for dir in "${@:2}"; do
-		if grep -qsE "^func ($cpu_bound_tests)\(" "$dir"/*_test.go; then again+=("$dir"); fi
+		if grep -qsE "^func ($cpu_bound_tests)\(" "$dir"/*_test.go; then packages+=("$dir"); fi
 	done
-	if [ ${#again[@]} != 0 ]; then
-		go_test -p "$1" -run "^($cpu_bound_tests)\$" "${again[@]}" || code=1
+	if [ ${#packages[@]} != 0 ]; then
+		go_test -p "$1" -run "^($cpu_bound_tests)\$" "${packages[@]}"
 	fi
-	return $code
 }
 
 test_portable_kernels() {
@@ -255,9 +259,11 @@ nested() {
 }
 
 test_tools() {
+	# These are the flags with which scripts/generate.sh builds kernelgen, so its packages are reused.
+	local flags=(-buildvcs=false '-gcflags=github.com/mmcloughlin/avo/...=-N -l -dwarf=false')
 	cd tools
-	go vet -buildvcs=false ./...
-	go_test -buildvcs=false ./...
+	go vet "${flags[@]}" ./...
+	go_test "${flags[@]}" ./...
 }
 
 long_checks() {
@@ -265,11 +271,13 @@ long_checks() {
 	local test_timeout=0
 	ulimit -t $((25 * 60))
 	step_for "${cpu_bound[*]}" "CPU-bound packages" go_test
+	step_for "${concurrent[*]}" "concurrent packages, CPU-bound tests" test_cpu_bound "$cores"
 	step_for "${portable[*]}" "portable kernels" test_portable_kernels
 	step_if neon-kernels "NEON kernels" scripts/cross.sh neon
 	step_for ./... "go vet" go vet
 	step_for ./... "staticcheck" run_staticcheck
 	step_if ./deploy/kubernetes/test "Kubernetes manifests" nested deploy/kubernetes/test
+	step_if ./examples/go "Go example" nested examples/go
 }
 
 # prepare downloads and builds what the last steps need.
@@ -283,7 +291,6 @@ prepare() {
 
 other_modules() {
 	step_if ./tools "tools" test_tools
-	step_if ./examples/go "Go example" nested examples/go
 	step_if "./$s3_tests" "S3" nested "$s3_tests"
 	step_if "./$browser_tests" "browser" nested "$browser_tests"
 	step_if python-tests "PyTorch tests" scripts/torch.sh
@@ -310,6 +317,7 @@ start_background 19 prepare
 step_for "${sequential[*]}" "sequential packages" go_test
 step_for "${concurrent[*]}" "concurrent packages" test_concurrent "$cores"
 step_for "${real_time[*]}" "real-time packages" test_concurrent 1
+step_for "${real_time[*]}" "real-time packages, CPU-bound tests" test_cpu_bound 1
 # Many of these tests wait for timeouts, so one more of them runs than there are cores.
 step_for ./test/process "processes" go_test -parallel $((cores + 1))
 # The processes of the other tests run code that the steps above had under the race detector.
