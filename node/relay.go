@@ -69,7 +69,7 @@ func (r *modelRelay) Fetch(q *parleyv1.FetchRequest, stream grpc.ServerStreaming
 	return err
 }
 
-// fetchEarly sends the files of a running job's model that are final already.
+// fetchEarly sends files of a running job's model: those that training does not change, or those that are being saved.
 func (r *modelRelay) fetchEarly(id param.JobID, stream grpc.ServerStreamingServer[parleyv1.FetchReply]) error {
 	if r.node.coord == nil {
 		return param.Errorf(param.NotOwner, "only the coordinator has the files of job %s while it runs", id)
@@ -77,6 +77,9 @@ func (r *modelRelay) fetchEarly(id param.JobID, stream grpc.ServerStreamingServe
 	files, err := r.node.coord.EarlyModelFiles(id)
 	if err != nil {
 		return err
+	}
+	if files == nil {
+		return r.node.agent.Models().SendGrowing(id, stream)
 	}
 	return agent.SendPrepared(files, stream)
 }

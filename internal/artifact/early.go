@@ -5,37 +5,50 @@ import (
 	"crypto/sha256"
 	"hash"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 )
 
-// EarlyFiles are copies of some files of a model that is still being trained, such as its dictionaries. They wait in a
+// EarlyFiles are copies of some files of a model that is not finished yet, such as its dictionaries. They wait in a
 // temporary directory of the output, until Receive makes them part of the model. A nil *EarlyFiles has no files.
 type EarlyFiles struct {
 	dir    string
 	hashes map[string]string // the SHA-256 of each file, by its name
 }
 
-// ReceiveEarly stores the files that fill creates in a temporary directory of output, which must exist. It returns nil
-// if there are none. The caller must call Discard.
-func ReceiveEarly(output string, fill func(create func(name string) (io.WriteCloser, error)) error) (*EarlyFiles, error) {
-	e := &EarlyFiles{dir: filepath.Join(output, tempPrefix+rand.Text()+tempSuffix)}
+// Add returns e with the further files that fill creates. If e is nil, they get a new temporary directory in output,
+// which must exist. After an error, the result is e as it was. The caller must call Discard on the last result.
+func (e *EarlyFiles) Add(output string,
+	fill func(create func(name string) (io.WriteCloser, error)) error) (*EarlyFiles, error) {
+	more := e
 	sums := map[string]hash.Hash{}
 	err := fill(func(name string) (io.WriteCloser, error) {
-		if len(sums) == 0 {
-			if err := os.Mkdir(e.dir, 0o755); err != nil {
+		if more == nil {
+			dir := filepath.Join(output, tempPrefix+rand.Text()+tempSuffix)
+			if err := os.Mkdir(dir, 0o755); err != nil {
 				return nil, err
 			}
+			more = &EarlyFiles{dir: dir, hashes: map[string]string{}}
 		}
-		sums[name] = sha256.New()
-		return createIn(e.dir, name, sums[name])
+		sum := sha256.New()
+		file, err := createIn(more.dir, name, sum)
+		if err == nil {
+			sums[name] = sum
+		}
+		return file, err
 	})
-	if err != nil || len(sums) == 0 {
-		e.Discard()
-		return nil, err
+	if err == nil && more != nil {
+		maps.Copy(more.hashes, hexSums(sums))
+		return more, nil
 	}
-	e.hashes = hexSums(sums)
-	return e, nil
+	for name := range sums {
+		os.Remove(filepath.Join(more.dir, name)) // a file that remains has no hash, and is never used
+	}
+	if e == nil {
+		more.Discard()
+	}
+	return e, err
 }
 
 // Hashes returns the SHA-256 of each file by its name. The caller must not change the map.

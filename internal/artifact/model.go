@@ -131,6 +131,7 @@ type Model struct {
 
 	dir      string
 	prepared *Prepared // of a model that is about to be saved; may be nil
+	growth   *Growth   // lets Save be followed; may be nil
 	changed  error     // for Verify: model.json does not match its own hash
 }
 

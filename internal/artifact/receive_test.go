@@ -132,7 +132,7 @@ func TestEarlyFiles(t *testing.T) {
 	source, other := mustSave(t, t.TempDir(), 0.25, false).Dir(), mustSave(t, t.TempDir(), 0.5, false).Dir()
 	for from, valid := range map[string]bool{source: true, other: false} {
 		output := t.TempDir()
-		early, err := ReceiveEarly(output, copyFrom(from, 1<<20, ParamsFile))
+		early, err := (*EarlyFiles)(nil).Add(output, copyFrom(from, 1<<20, ParamsFile))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -46,8 +46,22 @@ func SaveAhead(output string, m *Model, files map[string][]byte, fill func(*Writ
 func writeStreams(streams ...TensorStream) parameterFiles {
 	return func(saved *Model, dir string) (err error) {
 		saved.Sparse, saved.Files = nil, map[string]string{}
+		growth := cmp.Or(saved.growth, new(Growth))
+		saved.growth = nil
+		var files []*growingFile
 		for _, s := range streams {
-			if saved.Files[s.Name], err = writeParams(filepath.Join(dir, s.Name), s.Tensors, s.Fill); err != nil {
+			path := filepath.Join(dir, s.Name)
+			files = append(files, &growingFile{growth: growth, name: s.Name, path: path, size: fileBytes(s.Tensors)})
+		}
+		growth.change(func() { growth.files = files })
+		defer growth.change(func() { growth.ended = true })
+		for i, s := range streams {
+			fill := func(w *Writer) error {
+				w.onFinal = files[i].add
+				w.onFinal(int64(len(header(s.Tensors))))
+				return s.Fill(w)
+			}
+			if saved.Files[s.Name], err = writeParams(files[i].path, s.Tensors, fill); err != nil {
 				return err
 			}
 		}

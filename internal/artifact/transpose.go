@@ -97,6 +97,7 @@ func (t *transposer) finish() error {
 		return err
 	}
 	startWriteback(w.file)
+	w.noteFinal(4 * w.left) // until now, every row had a gap
 	_, err := io.CopyN(w.sum, w.file, 4*w.left)
 	w.left = 0
 	w.next()

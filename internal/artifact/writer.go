@@ -23,9 +23,11 @@ const pieceBytes = 64 << 10
 // same bytes. After an error a Writer only returns that error. One goroutine
 // uses it at a time.
 type Writer struct {
-	dst     io.Writer
-	file    *os.File // the file behind dst, which Transposed needs; may be nil
-	sum     hash.Hash
+	dst  io.Writer
+	file *os.File // the file behind dst, which Transposed needs; may be nil
+	sum  hash.Hash
+	// onFinal, unless it is nil, is told whenever so many more bytes at the beginning of the file are written for good.
+	onFinal func(bytes int64)
 	tensors []Tensor
 	current int   // index into tensors
 	left    int64 // elements that tensors[current] still lacks
@@ -57,6 +59,15 @@ func header(tensors []Tensor) []byte {
 	text := "{" + strings.Join(entries, ",") + "}"
 	text += strings.Repeat(" ", (8-len(text)%8)%8)
 	return append(binary.LittleEndian.AppendUint64(nil, uint64(len(text))), text...)
+}
+
+// fileBytes returns the size of the file of some tensors.
+func fileBytes(tensors []Tensor) int64 {
+	size := int64(len(header(tensors)))
+	for _, t := range tensors {
+		size += t.Bytes()
+	}
+	return size
 }
 
 // Float32 appends values to the tensor that is being written, which must be of
@@ -112,8 +123,15 @@ func (w *Writer) next() {
 
 func (w *Writer) write(p []byte) error {
 	w.sum.Write(p)
-	_, err := w.dst.Write(p)
+	n, err := w.dst.Write(p)
+	w.noteFinal(int64(n))
 	return err
+}
+
+func (w *Writer) noteFinal(bytes int64) {
+	if w.onFinal != nil {
+		w.onFinal(bytes)
+	}
 }
 
 // Close ends the file and returns its SHA-256 in hex. It is an error when a

@@ -31,6 +31,8 @@ type ModelService struct {
 
 	dir   string
 	moved sync.Map // the directories of the models that are in a spare one, by job ID
+	// growing has the *artifact.Growth of each model that is being written, by job ID.
+	growing sync.Map
 
 	// These describe the plans that ExpectModels was last given: their number, and the size of their stored dictionaries.
 	expected, dictionaryBytes atomic.Int64
@@ -181,6 +183,27 @@ func SendPrepared(files *artifact.Prepared, stream grpc.ServerStreamingServer[pa
 		}
 	}
 	return nil
+}
+
+// follow lets SendGrowing follow the next save of a job's model, until end is called.
+func (m *ModelService) follow(id param.JobID, model *artifact.Model) (end func()) {
+	growth := artifact.GrowthOf(model)
+	m.growing.Store(id, growth)
+	return func() { m.growing.CompareAndDelete(id, growth) }
+}
+
+// SendGrowing responds to an early FetchRequest with the parameter files of a large model that this node is writing. It
+// sends nothing at other times.
+func (m *ModelService) SendGrowing(id param.JobID, stream grpc.ServerStreamingServer[parleyv1.FetchReply]) error {
+	const leastBytes = 16 << 20 // a smaller model is copied quickly enough once it is finished
+	growth, ok := m.growing.Load(id)
+	if !ok {
+		return nil
+	}
+	send := func(name string, size int64, piece []byte) error {
+		return stream.Send(&parleyv1.FetchReply{Name: name, Data: piece, Size: size})
+	}
+	return growth.(*artifact.Growth).Follow(stream.Context(), leastBytes, make([]byte, fetchPiece), send)
 }
 
 func sendFile(stream grpc.ServerStreamingServer[parleyv1.FetchReply], path string) error {

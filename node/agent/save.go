@@ -210,6 +210,7 @@ func (w *jobRunner) writeModel(ctx context.Context, m *parleyv1.Save, output str
 			return saved, &sparse.parameterWriter, err
 		}
 	}
+	defer w.agent.models.follow(w.id, g.described.Model)()
 	model, err := artifact.Save(output, g.described.Model, files,
 		// Overwrite an existing model, since a restarted coordinator repeats the order.
 		func(to *artifact.Writer) error { return g.write(ctx, to) }, true, g.further...)

@@ -1,8 +1,9 @@
 package client
 
-// With millions of categories, most of a model is its dictionaries and its vocabulary, which are final before training
-// begins. This file copies them while the job trains, so that only the parameters are left to be copied at its end.
-// That only saves time: after any error, Save copies the whole model.
+// This file copies parts of a large model before its job has ended. With millions of categories, most of a model is its
+// dictionaries and its vocabulary, which are final before training begins, and are copied while the job trains. Large
+// parameter files are copied while the coordinator's node writes them. That only saves time: Save checks the hashes of
+// these files, and copies those that are missing or differ.
 
 import (
 	"context"
@@ -19,7 +20,7 @@ import (
 // has written out the dictionaries.
 const earlyIdleTimeout = 30 * time.Second
 
-// EarlyDownload copies the files of a job's model that training does not change. Its methods must be called from the
+// EarlyDownload copies files of a job's model while the job runs. Its methods must be called from the
 // goroutine that uses the Client. A nil *EarlyDownload does nothing.
 type EarlyDownload struct {
 	client   *Client
@@ -30,7 +31,7 @@ type EarlyDownload struct {
 	cancel  context.CancelFunc
 	running panics.WaitGroup
 	ended   chan struct{}        // closed once files is set
-	files   *artifact.EarlyFiles // nil if the attempt has brought none
+	files   *artifact.EarlyFiles // of all attempts; nil if they have brought none
 }
 
 // DownloadEarly returns a download to an output, whose files Save then uses. It returns nil if the model need not be
@@ -44,14 +45,20 @@ func (c *Client) DownloadEarly(to *Output, id string) *EarlyDownload {
 }
 
 // Notice begins to download when a job begins to train. If that has brought nothing, as in the first fit of data.refit,
-// it tries again when the job returns to training.
+// it tries again when the job returns to training. While the model is saved, it tries at each status until it has the
+// parameters, since the node may not have begun to write them.
 func (d *EarlyDownload) Notice(s *parleyv1.JobStatus) {
 	if d == nil {
 		return
 	}
 	wasTraining := d.training
 	d.training = s.GetPhase() == string(coordinator.Training)
-	if wasTraining || !d.training || !d.isIdle() {
+	if !d.isIdle() {
+		return
+	}
+	wantsDictionaries := d.training && !wasTraining && d.files == nil
+	wantsParameters := s.GetPhase() == string(coordinator.Saving) && d.files.Hashes()[artifact.ParamsFile] == ""
+	if !wantsDictionaries && !wantsParameters {
 		return
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -65,30 +72,30 @@ func (d *EarlyDownload) Notice(s *parleyv1.JobStatus) {
 	})
 }
 
-// isIdle reports whether no attempt is running, and none has brought files.
+// isIdle reports whether no attempt is running.
 func (d *EarlyDownload) isIdle() bool {
 	select {
 	case <-d.ended:
-		return d.files == nil
+		return true
 	default:
 		return d.cancel == nil
 	}
 }
 
-// download returns the files that the coordinator sends, or nil. It calls cancel if the coordinator stalls.
+// download returns d.files with those that the coordinator sends now. It calls cancel if the coordinator stalls.
 func (d *EarlyDownload) download(ctx context.Context, cancel func(), address string) *artifact.EarlyFiles {
 	silence := time.AfterFunc(earlyIdleTimeout, cancel)
 	defer silence.Stop()
 	recv, closeConn, err := d.client.open(ctx, address, &parleyv1.FetchRequest{Job: d.job, Early: true}, 0)
 	if err != nil {
-		return nil
+		return d.files
 	}
 	defer closeConn()
 	next := func() (*parleyv1.FetchReply, error) {
 		silence.Reset(earlyIdleTimeout)
 		return recv()
 	}
-	files, _ := artifact.ReceiveEarly(d.dir, func(create func(string) (io.WriteCloser, error)) error {
+	files, _ := d.files.Add(d.dir, func(create func(string) (io.WriteCloser, error)) error {
 		return receive(next, create)
 	})
 	return files

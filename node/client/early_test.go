@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"google.golang.org/grpc"
@@ -24,6 +25,7 @@ type modelKeeper struct {
 	early       []string // the baselines for successive early requests; "" stands for an error
 	ignoresHeld bool     // as earlier releases do
 	sentLate    bool     // the baseline was sent with the rest of the model
+	saves       bool     // the parameters should arrive early too
 }
 
 func (k *modelKeeper) Fetch(q *parleyv1.FetchRequest, s grpc.ServerStreamingServer[parleyv1.FetchReply]) error {
@@ -33,19 +35,34 @@ func (k *modelKeeper) Fetch(q *parleyv1.FetchRequest, s grpc.ServerStreamingServ
 		if text == "" {
 			return param.Errorf(param.NotOwner, "not yet")
 		}
+		if part, ok := strings.CutSuffix(text, " params"); ok {
+			return k.sendParams(s, part)
+		}
 		return s.Send(&parleyv1.FetchReply{Name: artifact.BaselineFile, Data: []byte(text)})
 	}
 	for _, name := range k.model.FileNames() {
 		if held := q.GetHeld()[name]; held != "" && held == k.model.Files[name] && !k.ignoresHeld {
 			continue
 		}
-		k.sentLate = k.sentLate || name == artifact.BaselineFile
+		k.sentLate = k.sentLate || name != artifact.ModelFile && (name != artifact.ParamsFile || k.saves)
 		text := panics.Must(os.ReadFile(filepath.Join(k.model.Dir(), name)))
 		if err := s.Send(&parleyv1.FetchReply{Name: name, Data: text}); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// sendParams sends the parameter file: all, half, or half and then an error.
+func (k *modelKeeper) sendParams(s grpc.ServerStreamingServer[parleyv1.FetchReply], part string) error {
+	text := panics.Must(os.ReadFile(filepath.Join(k.model.Dir(), artifact.ParamsFile)))
+	if part != "all" {
+		text = text[:len(text)/2]
+	}
+	if err := s.Send(&parleyv1.FetchReply{Name: artifact.ParamsFile, Data: text}); err != nil || part != "broken" {
+		return err
+	}
+	return param.Errorf(param.Retryable, "the connection broke")
 }
 
 // serve returns a client of k.
@@ -79,9 +96,9 @@ func TestEarlyDownload(t *testing.T) {
 	files := map[string][]byte{artifact.BaselineFile: []byte(baseline)}
 	model = panics.Must(artifact.Save(t.TempDir(), model, files, fill, false))
 	for name, c := range map[string]struct {
-		early                           []string
-		ignoresHeld, deleted, jobFailed bool
-		wantLate                        bool
+		early                                  []string
+		ignoresHeld, deleted, jobFailed, saves bool
+		wantLate                               bool
 	}{
 		"final":             {early: []string{baseline}},
 		"at the second try": {early: []string{"", baseline}},
@@ -89,13 +106,20 @@ func TestEarlyDownload(t *testing.T) {
 		"changed since":     {early: []string{"{}"}, wantLate: true},
 		"earlier release":   {early: []string{baseline}, ignoresHeld: true, wantLate: true},
 		"deleted":           {early: []string{baseline}, deleted: true, wantLate: true},
+		"parameters":        {early: []string{baseline, "", "all params"}, saves: true},
+		"after a break":     {early: []string{baseline, "broken params", "all params"}, saves: true},
+		"a failed save":     {early: []string{baseline, "half params"}, saves: true, wantLate: true},
 		"failed job":        {early: []string{baseline}, jobFailed: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			keeper := &modelKeeper{model: model, early: c.early, ignoresHeld: c.ignoresHeld}
+			keeper := &modelKeeper{model: model, early: c.early, ignoresHeld: c.ignoresHeld, saves: c.saves}
 			cl, to := keeper.serve(t), &Output{Dir: t.TempDir()}
 			d := cl.DownloadEarly(to, "j")
-			for _, phase := range slices.Repeat([]string{"fitting", "training", "training"}, 3) {
+			phases := slices.Repeat([]string{"fitting", "training", "training"}, 3)
+			if c.saves {
+				phases = append(phases, "saving", "saving", "saving")
+			}
+			for _, phase := range phases {
 				d.Notice(&parleyv1.JobStatus{Phase: phase})
 				d.running.Wait()
 			}

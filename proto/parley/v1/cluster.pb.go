@@ -2411,8 +2411,8 @@ type FetchRequest struct {
 	// an empty one stands for the node that is asked.
 	From string `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`
 	Pass string `protobuf:"bytes,3,opt,name=pass,proto3" json:"pass,omitempty"` // of the job: opens its model to nodes that may not see all models
-	// Asks the coordinator for those files of a running job's model that training does not change. It sends none if they
-	// are small, or not final yet.
+	// Asks the coordinator for files of a running job's model: during training those that it does not change, and then
+	// those that are being saved. It sends none if they are small, and may end a file early.
 	Early bool `protobuf:"varint,4,opt,name=early,proto3" json:"early,omitempty"`
 	// The SHA-256 of files that the client has, by name. The node may leave out those that the model has too.
 	Held          map[string]string `protobuf:"bytes,5,rep,name=held,proto3" json:"held,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
