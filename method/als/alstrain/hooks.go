@@ -239,7 +239,8 @@ func (Hooks) Warnings(r *selfcheck.Result) (all []param.Warning) {
 			within = fmt.Sprintf(", which is within the sampling noise of ±%.4f", noise)
 		}
 		all = append(all, param.Warningf("not_above_popularity", "the %s %s is %.4f, and recommending the most popular items reaches %.4f%s: "+
-			"leave out model.rank, model.l2 and model.alpha if they are set; otherwise the log has too few events for each user, or the users' tastes differ too little",
+			"leave out model.rank, model.l2 and model.alpha if they are set; otherwise many of the users are new, "+
+			"the log has too few events for each user, or the users' tastes differ too little",
 			set, ndcg, own, popular, within))
 	}
 	return all
