@@ -2,6 +2,7 @@ package alstrain
 
 import (
 	"math"
+	"slices"
 
 	"parley/internal/linalg"
 	"parley/internal/linalg/parallel"
@@ -172,11 +173,25 @@ func (s *itemSolver) beginEpoch(gradients []float32) {
 	transform(s.vectors, s.start.vectors, balancing.times(r.transposed()))
 
 	transform(s.residuals, gradients[:len(s.residuals)], s.userBasis)
+	width := s.width()
 	s.eachBlock(func(lo, hi int) {
+		// The optimum of an item without events is exactly 0, by which the saved model tells that it was not learned.
+		// Steps along rounded directions would only come near that. A fit in memory does not count users, so the
+		// gradient has to agree.
+		for i := lo / width; i < hi/width; i++ {
+			if s.start.popularity[i] == 0 && isZero(row(gradients, i, width)) {
+				clear(row(s.vectors, i, width))
+			}
+		}
 		linalg.AddTo(s.residuals[lo:hi], s.vectors[lo:hi])
 		linalg.Scale(s.residuals[lo:hi], -1)
 		copy(s.directions[lo:hi], s.residuals[lo:hi])
 	})
+}
+
+// isZero reports whether all elements of a vector are 0.
+func isZero(vector []float32) bool {
+	return !slices.ContainsFunc(vector, func(x float32) bool { return x != 0 })
 }
 
 // descend takes one conjugate gradient step for each item. products has the part of each item's Hessian-direction

@@ -70,7 +70,9 @@ func setupOf(train *plan.Manifest) (s *setup) {
 // schedule that follows from their size, in the columns of each range, and in one rule of early stopping.
 func (s setup) continues(logged *setup) bool {
 	s.Long, s.Outputs, s.Rounds, s.Width = logged.Long, logged.Outputs, logged.Rounds, logged.Width
-	s.Stop.RowShare, s.Dealt, s.RowBits = logged.Stop.RowShare, logged.Dealt, logged.RowBits
+	s.Stop.RowShare = logged.Stop.RowShare
+	s.Dealt = logged.Dealt
+	s.RowBits = logged.RowBits
 	return reflect.DeepEqual(&s, logged)
 }
 
