@@ -26,6 +26,7 @@ func (s *submission) follow(ctx context.Context, id string) (*Result, error) {
 	if _, err := artifact.Open(s.output.Dir); err == nil && !s.job.IsStream() {
 		w.log.Replaces = true
 	}
+	began := time.Now()
 	outcome, err := s.followAndMirror(ctx, id, w)
 	s.Observer.Idle()
 	switch message := outcome.GetFault().GetMessage(); {
@@ -49,6 +50,7 @@ func (s *submission) follow(ctx context.Context, id string) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.removeObsolete(w.log.Job, id, report, began)
 	if p := report.Publication; s.job.Publishes() && p != nil && p.JobID != id {
 		s.warnf("no version is added, since version %d has this job and these rows; --force adds one", p.Version)
 	}

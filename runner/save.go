@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"sync/atomic"
+	"time"
 
 	"parley/internal/artifact"
 	"parley/internal/job"
@@ -46,6 +47,18 @@ func (s *submission) save(id string, outcome *parleyv1.Outcome, log *client.Even
 		})
 	}
 	return report, nil
+}
+
+// removeObsolete removes the files that earlier jobs have left in the checkpoint directory of a job whose model is in
+// its output. The servers must not do that, since a checkpoint is needed again if saving the model fails here.
+func (s *submission) removeObsolete(j *job.Job, id string, report *artifact.Report, began time.Time) {
+	if len(report.Overrides) > 0 { // run.time_limit has cut the job short, so an earlier one may have come further
+		return
+	}
+	s.withCheckpoints(j, func(ctx context.Context, store checkpoint.Store) error {
+		return checkpoint.RemoveObsolete(ctx, store, checkpoint.Delivered{Job: param.JobID(id),
+			Owner: checkpoint.OwnerOf(j.Public().Canonical()), PlanHash: report.PlanSHA256, Began: began})
+	})
 }
 
 // trainedJob returns the job that has made the model in a local output, or nil.

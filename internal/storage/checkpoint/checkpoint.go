@@ -7,7 +7,8 @@
 // checkpoint is either complete or absent, even in a copy of the directory taken at any moment.
 //
 // [Complete] lists the complete checkpoints. [ReadPart] reads a range and verifies its checksums.
-// [Prune] removes old checkpoints. [Probe] checks before training that all nodes see the same storage.
+// [Prune] removes old checkpoints, and [RemoveObsolete] what interrupted jobs have left. [Probe] checks before
+// training that all nodes see the same storage.
 //
 // Several jobs may share a store. [Owner] distinguishes their checkpoints, [Resumable] finds those of
 // one job, and [Hold] shows other processes that a job is running.

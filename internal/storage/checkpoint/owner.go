@@ -181,10 +181,20 @@ func MarkDone(ctx context.Context, s Store, owner Owner, planHash string) error 
 	}
 	for _, e := range slices.Backward(c.ownedBy(owner)) {
 		if e.Manifest.PlanHash == planHash {
-			return s.Write(ctx, e.Dir+"/"+doneFile, func(io.Writer) error { return nil })
+			return writeDone(ctx, s, e.Dir)
 		}
 	}
 	return nil
+}
+
+// writeDone marks a checkpoint. If [RemoveObsolete] has removed that meanwhile, the mark must not stay behind alone.
+func writeDone(ctx context.Context, s Store, dir string) error {
+	name := dir + "/" + doneFile
+	err := s.Write(ctx, name, func(io.Writer) error { return nil })
+	if _, unreadable := readManifest(ctx, s, dir); isRemoved(unreadable) {
+		return s.Remove(ctx, name)
+	}
+	return err
 }
 
 // ownedBy returns the complete checkpoints of an owner, the oldest first.

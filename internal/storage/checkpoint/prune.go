@@ -52,6 +52,14 @@ func Sweep(ctx context.Context, s Store, id param.JobID, owner Owner) error {
 	if err != nil {
 		return err
 	}
+	return c.sweep(ctx, s, func(job param.JobID) bool {
+		return job == id || owner.InOutput() && owner.named(job) && !c.mayRun(s, job)
+	})
+}
+
+// sweep removes the files that no complete checkpoint needs, of the jobs that isIdle accepts and that have no damaged
+// checkpoint.
+func (c *storeListing) sweep(ctx context.Context, s Store, isIdle func(param.JobID) bool) (err error) {
 	needed, damaged := map[string]bool{}, map[param.JobID]bool{}
 	for _, e := range c.complete {
 		for _, name := range append(e.Files(), e.Dir+"/"+doneFile) {
@@ -63,7 +71,7 @@ func Sweep(ctx context.Context, s Store, id param.JobID, owner Owner) error {
 	}
 	for _, dir := range c.dirs {
 		job := jobOf(dir)
-		if damaged[job] || job != id && (!owner.InOutput() || !owner.named(job) || c.mayRun(s, job)) {
+		if damaged[job] || !isIdle(job) {
 			continue
 		}
 		for _, name := range c.files[dir] {
