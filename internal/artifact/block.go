@@ -69,9 +69,9 @@ func (w *BlockWriter) Add(column uint32, row []float32) error {
 
 func (w *BlockWriter) flush() error {
 	b, n := &w.block, int64(len(w.ids))
-	sum, err := writeParams(filepath.Join(b.Dir, PartFile(len(b.SHA256))), partTensors(n, int64(w.layout.Width)), func(to *Writer) error {
-		return errors.Join(to.Uint32(w.ids), to.Float32(w.rows))
-	})
+	path := filepath.Join(b.Dir, PartFile(len(b.SHA256)))
+	fill := func(to *Writer) error { return errors.Join(to.Uint32(w.ids), to.Float32(w.rows)) }
+	sum, err := writeParams(path, partTensors(n, int64(w.layout.Width)), fill, nil)
 	b.SHA256, b.Columns = append(b.SHA256, sum), b.Columns+n
 	w.ids, w.rows = w.ids[:0], w.rows[:0]
 	return err

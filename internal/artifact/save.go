@@ -56,12 +56,7 @@ func writeStreams(streams ...TensorStream) parameterFiles {
 		growth.change(func() { growth.files = files })
 		defer growth.change(func() { growth.ended = true })
 		for i, s := range streams {
-			fill := func(w *Writer) error {
-				w.onFinal = files[i].add
-				w.onFinal(int64(len(header(s.Tensors))))
-				return s.Fill(w)
-			}
-			if saved.Files[s.Name], err = writeParams(files[i].path, s.Tensors, fill); err != nil {
+			if saved.Files[s.Name], err = writeParams(files[i].path, s.Tensors, s.Fill, files[i].add); err != nil {
 				return err
 			}
 		}
@@ -210,14 +205,14 @@ func (m *Model) writeFiles(dir string, files map[string][]byte, fill parameterFi
 	return err
 }
 
-// writeParams writes the parameter file and returns its SHA-256.
-func writeParams(path string, tensors []Tensor, fill func(*Writer) error) (string, error) {
+// writeParams writes the parameter file and returns its SHA-256. onFinal becomes that field of the Writer, and may be nil.
+func writeParams(path string, tensors []Tensor, fill func(*Writer) error, onFinal func(bytes int64)) (string, error) {
 	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {
 		return "", err
 	}
 	defer file.Close() // for the error paths; closing twice is harmless
-	w, err := NewWriter(&eagerFile{file: file}, tensors)
+	w, err := newWriter(&eagerFile{file: file}, tensors, onFinal)
 	if err != nil {
 		return "", err
 	}

@@ -118,7 +118,7 @@ func (m *Model) adoptParts(dir string, blocks []Block) error {
 func (m *Model) writeRoot(dir string, tail []float32) (err error) {
 	layout := m.Layout()
 	tensors := sparseTensors(layout, m.Sparse.Parts)
-	m.Files[ParamsFile], err = writeParams(filepath.Join(dir, ParamsFile), tensors, func(to *Writer) (err error) {
+	fill := func(to *Writer) (err error) {
 		for _, t := range tensors {
 			if t.Name == hashesTensor {
 				err = to.Uint32(m.partHashes())
@@ -127,7 +127,8 @@ func (m *Model) writeRoot(dir string, tail []float32) (err error) {
 			}
 		}
 		return err // a Writer keeps its first error
-	})
+	}
+	m.Files[ParamsFile], err = writeParams(filepath.Join(dir, ParamsFile), tensors, fill, nil)
 	if err != nil || !m.FitsDense() {
 		return err
 	}

@@ -73,7 +73,7 @@ func writeMixed(w *Writer) error {
 func createMixed(t *testing.T) *TensorFile {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "x")
-	if _, err := writeParams(path, mixed, writeMixed); err != nil {
+	if _, err := writeParams(path, mixed, writeMixed, nil); err != nil {
 		t.Fatal(err)
 	}
 	f, err := OpenTensors(path)

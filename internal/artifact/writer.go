@@ -38,10 +38,15 @@ type Writer struct {
 // before float32 ones, names ascend within a type (bias before weights); any
 // other order is rejected with param.Invalid.
 func NewWriter(dst io.Writer, tensors []Tensor) (*Writer, error) {
+	return newWriter(dst, tensors, nil)
+}
+
+// newWriter is NewWriter with the field onFinal, which is told of the header too.
+func newWriter(dst io.Writer, tensors []Tensor, onFinal func(bytes int64)) (*Writer, error) {
 	if err := validateTensors(tensors); err != nil {
 		return nil, err
 	}
-	w := &Writer{dst: dst, sum: sha256.New(), tensors: tensors, current: -1}
+	w := &Writer{dst: dst, sum: sha256.New(), onFinal: onFinal, tensors: tensors, current: -1}
 	w.next()
 	return w, w.write(header(tensors))
 }
