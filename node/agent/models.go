@@ -192,10 +192,13 @@ func (m *ModelService) follow(id param.JobID, model *artifact.Model) (end func()
 	return func() { m.growing.CompareAndDelete(id, growth) }
 }
 
+// leastGrowingBytes is the size of the parameter files from which SendGrowing sends them. A smaller model is copied
+// quickly enough once it is finished.
+const leastGrowingBytes = 16 << 20
+
 // SendGrowing responds to an early FetchRequest with the parameter files of a large model that this node is writing. It
 // sends nothing at other times.
 func (m *ModelService) SendGrowing(id param.JobID, stream grpc.ServerStreamingServer[parleyv1.FetchReply]) error {
-	const leastBytes = 16 << 20 // a smaller model is copied quickly enough once it is finished
 	growth, ok := m.growing.Load(id)
 	if !ok {
 		return nil
@@ -203,7 +206,7 @@ func (m *ModelService) SendGrowing(id param.JobID, stream grpc.ServerStreamingSe
 	send := func(name string, size int64, piece []byte) error {
 		return stream.Send(&parleyv1.FetchReply{Name: name, Data: piece, Size: size})
 	}
-	return growth.(*artifact.Growth).Follow(stream.Context(), leastBytes, make([]byte, fetchPiece), send)
+	return growth.(*artifact.Growth).Follow(stream.Context(), leastGrowingBytes, make([]byte, fetchPiece), send)
 }
 
 func sendFile(stream grpc.ServerStreamingServer[parleyv1.FetchReply], path string) error {

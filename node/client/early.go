@@ -12,7 +12,6 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/artifact"
-	"parley/internal/process/panics"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -25,13 +24,34 @@ const earlyIdleTimeout = 30 * time.Second
 type EarlyDownload struct {
 	client   *Client
 	job, dir string
-	training bool // the job was training at its last status
+	asked    earlyOccasion        // the occasion of the last attempt, while that occasion lasts
+	files    *artifact.EarlyFiles // of all attempts that have ended; nil if they have brought none
 
-	// These describe the last attempt. cancel is nil before the first one.
-	cancel  context.CancelFunc
-	running panics.WaitGroup
-	ended   chan struct{}        // closed once files is set
-	files   *artifact.EarlyFiles // of all attempts; nil if they have brought none
+	// result gets the files when the current attempt ends, and cancel ends it. result is nil between attempts.
+	result chan *artifact.EarlyFiles
+	cancel context.CancelFunc
+}
+
+// earlyOccasion is a state of a job in which the coordinator may have files to send. Each gets one request.
+type earlyOccasion int
+
+const (
+	noOccasion    earlyOccasion = iota
+	whileTraining               // the dictionaries are final
+	beforeWriting               // the model is being saved, and no written parameters have been reported yet
+	whileWriting                // some have, so a request cannot come too soon
+)
+
+func occasionOf(s *parleyv1.JobStatus) earlyOccasion {
+	switch phase := coordinator.Phase(s.GetPhase()); {
+	case phase == coordinator.Training:
+		return whileTraining
+	case phase != coordinator.Saving:
+		return noOccasion
+	case s.GetActivity().GetProgress() > 0:
+		return whileWriting
+	}
+	return beforeWriting
 }
 
 // DownloadEarly returns a download to an output, whose files Save then uses. It returns nil if the model need not be
@@ -45,40 +65,52 @@ func (c *Client) DownloadEarly(to *Output, id string) *EarlyDownload {
 }
 
 // Notice begins to download when a job begins to train. If that has brought nothing, as in the first fit of data.refit,
-// it tries again when the job returns to training. While the model is saved, it tries at each status until it has the
-// parameters, since the node may not have begun to write them.
+// it tries again when the job returns to training. It asks for the parameters as soon as the model is being saved, and
+// once more when the node reports progress, since the first request may have come before the node began to write.
 func (d *EarlyDownload) Notice(s *parleyv1.JobStatus) {
 	if d == nil {
 		return
 	}
-	wasTraining := d.training
-	d.training = s.GetPhase() == string(coordinator.Training)
-	if !d.isIdle() {
+	select {
+	case d.files = <-d.result:
+		d.result = nil
+	default:
+	}
+	occasion := occasionOf(s)
+	if occasion == d.asked || d.result != nil {
 		return
 	}
-	wantsDictionaries := d.training && !wasTraining && d.files == nil
-	wantsParameters := s.GetPhase() == string(coordinator.Saving) && d.files.Hashes()[artifact.ParamsFile] == ""
-	if !wantsDictionaries && !wantsParameters {
-		return
+	d.asked = occasion
+	switch occasion {
+	case whileTraining:
+		if d.files == nil {
+			d.start()
+		}
+	case beforeWriting, whileWriting:
+		if d.files.Hashes()[artifact.ParamsFile] == "" {
+			d.start()
+		}
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	d.cancel = cancel
-	d.ended = make(chan struct{})
-	address := d.client.coordinator // Follow changes that field when a Raft group elects another leader
-	d.running.Go(func() {
-		defer close(d.ended)
-		defer cancel()
-		d.files = d.download(ctx, cancel, address)
-	})
 }
 
-// isIdle reports whether no attempt is running.
-func (d *EarlyDownload) isIdle() bool {
-	select {
-	case <-d.ended:
-		return true
-	default:
-		return d.cancel == nil
+// start begins an attempt. d.files must not change until its result has been received.
+func (d *EarlyDownload) start() {
+	ctx, cancel := context.WithCancel(context.Background())
+	d.cancel = cancel
+	result := make(chan *artifact.EarlyFiles, 1) // the attempt ends without waiting for the next status
+	d.result = result
+	address := d.client.coordinator // Follow changes that field when a Raft group elects another leader
+	go func() {
+		defer cancel()
+		result <- d.download(ctx, cancel, address)
+	}()
+}
+
+// wait waits for the current attempt, if there is one.
+func (d *EarlyDownload) wait() {
+	if d.result != nil {
+		d.files = <-d.result
+		d.result = nil
 	}
 }
 
@@ -106,7 +138,7 @@ func (d *EarlyDownload) take() *artifact.EarlyFiles {
 	if d == nil {
 		return nil
 	}
-	d.running.Wait()
+	d.wait()
 	files := d.files
 	d.files = nil
 	return files

@@ -23,6 +23,7 @@ type modelKeeper struct {
 	publishedPortNode
 	model       *artifact.Model
 	early       []string // the baselines for successive early requests; "" stands for an error
+	surplus     int      // early requests beyond those
 	ignoresHeld bool     // as earlier releases do
 	sentLate    bool     // the baseline was sent with the rest of the model
 	saves       bool     // the parameters should arrive early too
@@ -30,8 +31,15 @@ type modelKeeper struct {
 
 func (k *modelKeeper) Fetch(q *parleyv1.FetchRequest, s grpc.ServerStreamingServer[parleyv1.FetchReply]) error {
 	if q.GetEarly() {
+		if len(k.early) == 0 {
+			k.surplus++
+			return nil
+		}
 		text := k.early[0]
 		k.early = k.early[1:]
+		if text == "nothing" {
+			return nil
+		}
 		if text == "" {
 			return param.Errorf(param.NotOwner, "not yet")
 		}
@@ -106,6 +114,8 @@ func TestEarlyDownload(t *testing.T) {
 		"changed since":     {early: []string{"{}"}, wantLate: true},
 		"earlier release":   {early: []string{baseline}, ignoresHeld: true, wantLate: true},
 		"deleted":           {early: []string{baseline}, deleted: true, wantLate: true},
+		"small model":       {early: []string{baseline, "nothing", "nothing"}, saves: true, wantLate: true},
+		"parameters first":  {early: []string{baseline, "all params"}, saves: true},
 		"parameters":        {early: []string{baseline, "", "all params"}, saves: true},
 		"after a break":     {early: []string{baseline, "broken params", "all params"}, saves: true},
 		"a failed save":     {early: []string{baseline, "half params"}, saves: true, wantLate: true},
@@ -116,12 +126,15 @@ func TestEarlyDownload(t *testing.T) {
 			cl, to := keeper.serve(t), &Output{Dir: t.TempDir()}
 			d := cl.DownloadEarly(to, "j")
 			phases := slices.Repeat([]string{"fitting", "training", "training"}, 3)
-			if c.saves {
-				phases = append(phases, "saving", "saving", "saving")
-			}
 			for _, phase := range phases {
 				d.Notice(&parleyv1.JobStatus{Phase: phase})
-				d.running.Wait()
+				d.wait()
+			}
+			if c.saves {
+				for _, written := range []float64{0, 0, 0, 0.2, 0.6, 1} {
+					d.Notice(&parleyv1.JobStatus{Phase: "saving", Activity: &parleyv1.Activity{Progress: &written}})
+					d.wait()
+				}
 			}
 			if c.deleted {
 				os.RemoveAll(to.Dir)
@@ -139,6 +152,9 @@ func TestEarlyDownload(t *testing.T) {
 			}
 			if keeper.sentLate != c.wantLate || len(keeper.early) > 0 {
 				t.Errorf("sent with the model: %t; %d early requests are missing", keeper.sentLate, len(keeper.early))
+			}
+			if keeper.surplus > 0 {
+				t.Errorf("%d early requests too many", keeper.surplus)
 			}
 		})
 	}
