@@ -15,8 +15,9 @@
 //
 // # Profiling
 //
-// survey.go reads the rows, and excerpt.go limits how many. column.go profiles one column, with kind.go for its type,
-// stats.go, valuecounter.go and histogram.go for its statistics, and wide.go for tables with very many columns.
+// survey.go opens the data, tablereader.go reads the rows of a table, and excerpt.go limits how many. accumulator.go
+// counts the cells of one column. columnprofile.go turns the counts into the Column of column.go, with kind.go for its
+// type, stats.go, valuecounter.go and histogram.go for its statistics, and wide.go for tables with very many columns.
 // sparse.go profiles sparse rows, and vectors.go marks the columns that were lists. sample.go keeps the sampled rows.
 // label.go guesses the label, classes.go tells its classes apart, and leak.go finds columns that give it away.
 // quantities.go, rownumbers.go and ids.go tell quantities, row numbers and useful ids apart. print.go and page.go render

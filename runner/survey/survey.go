@@ -11,9 +11,7 @@ import (
 	"parley/datashard/format/vectorcell"
 	"parley/internal/feature/fitting"
 	"parley/internal/job"
-	"parley/internal/linalg/buffer"
 	"parley/internal/param"
-	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
 	"parley/internal/plan"
 	"parley/internal/rows/table"
@@ -244,103 +242,6 @@ func open(source datashard.Source,
 		bare.Spec = fitting.Spec{Label: &job.Label{Column: wide.Label}, Features: []job.Feature{{Numeric: wide.Vector}}}
 	}
 	return with(bare)
-}
-
-// profileColumns reads the cells of all columns.
-func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale coltype.Locale, p Profiler) error {
-	names, kinds := d.Schema().Columns(), d.Schema().KindsWithLevels()
-	want, columns, room := make([]int, len(names)), make([]*columnAccumulator, len(names)), newBudget()
-	var wide wideTable
-	isWide := p.Given != nil && p.Label != "" && len(names) > wideColumns && s.Rows*int64(len(names)) > wideCells
-	s.positions = map[string]int{}
-	for i, name := range names {
-		s.positions[name] = i
-		want[i], columns[i] = i, newColumnAccumulator(name, room)
-		columns[i].schemaType, columns[i].profile.Commas = cell.Reading(kinds[name]), d.Schema().Commas()
-		columns[i].profile.Locale = locale
-		columns[i].scale, columns[i].counter.runGap = s.scale, uint32(s.Rows/excerpt.Runs)
-		if p.Label != "" && name == p.Label { // the other columns must not take the room for its classes
-			columns[i].isLabel, columns[i].counter.room = true, newBudget()
-		} else if isWide {
-			columns[i].wide = &wide
-		}
-	}
-	var skip []bool
-	var hashes []uint64
-	sampled := newSampler(len(names))
-	s.trials, s.hashed = s.newTrialSampler(len(names)), newHashSampler(len(names))
-	keepsNumbers := func(i int) bool { return columns[i].wide != nil }
-	err := d.CellsWithNumbers(ctx, want, keepsNumbers, func(b *table.Batch, first int64) error {
-		skip = buffer.Zeros(skip, b.Rows)
-		if p.Given != nil && p.Given.Data.Unreadable != "refuse" && p.Label != "" { // as the drafted job will
-			b.MarkHeaders(names)
-		}
-		for _, r := range b.Bad {
-			skip[r.Row] = true
-			s.addBad(plan.BadRow{Row: first + int64(r.Row), Code: r.Code, Reason: r.Reason})
-		}
-		s.hashed.begin(first, skip)
-		for i, c := range columns {
-			if ctx.Err() != nil { // a wide table may be cancelled for its memory, which grows with each column
-				return context.Cause(ctx)
-			}
-			if p.Given != nil {
-				markMissing(&b.Columns[i], b.Rows, p.Given.Data.Missing)
-			}
-			hashes = cellHashes(hashes, &b.Columns[i], b.Rows)
-			c.addCells(&b.Columns[i], hashes, skip)
-			s.hashed.add(i, hashes)
-			if p.observe != nil {
-				p.observe(c.name, &b.Columns[i], first, skip)
-			}
-		}
-		sampled.add(b, first, skip)
-		if p.Trials {
-			s.trials.add(b, first, skip)
-		}
-		p.Progress("profiling", float64(first)/float64(s.Rows))
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	for i := range s.Places {
-		p := &s.Places[i]
-		if p.File, p.Line, err = d.Place(ctx, p.Row); err != nil {
-			return err
-		}
-	}
-	s.sampled = sampled.rows
-	for i, c := range columns {
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		s.Columns = append(s.Columns, c.finish())
-		s.Columns[i].sample = newSample(sampled.column(i), c.reading)
-		s.Columns[i].position, s.Columns[i].reading = i, c.reading
-		if n := s.Columns[i].Numbers; c.summarizes && n != nil && c.reading.IsNumber() { // its first rows may be atypical
-			n.Quartiles[2] = s.Columns[i].sample.quantile(0.75)
-		}
-		if d := s.Columns[len(s.Columns)-1].decision; d != nil {
-			s.Decisions = append(s.Decisions, *d)
-		}
-	}
-	s.Decisions = append(s.Decisions, d.Schema().Unread(s.Rows)...)
-	s.folders = d.Schema().FolderKeys()
-	return nil
-}
-
-// markMissing marks the cells of a text column that the user's data.missing lists, as the drafted job will.
-func markMissing(cells *table.Column, rows int, markers []string) {
-	if len(markers) == 0 || cells.Kind != table.Text {
-		return
-	}
-	if cells.Missing == nil {
-		cells.Missing = make([]bool, rows)
-	}
-	for row := range rows {
-		cells.Missing[row] = cells.Missing[row] || slices.Contains(markers, string(cells.Cell(row)))
-	}
 }
 
 // addBad counts a bad row, and lists it if it is among the first.
