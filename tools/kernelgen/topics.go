@@ -110,7 +110,8 @@ func expect(c *build.Context) {
 	sums, ratios := k.pointer("sums"), k.pointer("ratios")
 	k.loadTable()
 	counts, theta := k.pointer("counts"), k.pointer("theta")
-	shift, total := k.constants(1)[0], k.zeros(1, k.YMM)[0]
+	shift := k.constants(1)[0]
+	total := k.zeros(1, k.YMM)[0]
 	k.repeat("groups", func() {
 		rows := k.group()
 		dots := k.zeros(4, k.YMM)
@@ -124,7 +125,8 @@ func expect(c *build.Context) {
 		k.VHADDPS(dots[1], dots[0], dots[0])
 		k.VHADDPS(dots[3], dots[2], dots[2])
 		k.VHADDPS(dots[2], dots[0], dots[0])
-		dot, ratio := k.XMM(), k.YMM()
+		dot := k.XMM()
+		ratio := k.YMM()
 		k.VEXTRACTF128(operand.U8(1), dots[0], dot)
 		k.VADDPS(dots[0].AsX(), dot, dot)
 		k.VADDPS(shift.AsX(), dot, dot)
@@ -144,7 +146,8 @@ func scatterOuter(c *build.Context) {
 	k.loadTable()
 	values, x := k.pointer("values"), k.pointer("x")
 	k.repeat("rows", func() {
-		row, value := k.rowAt(0), k.broadcastSingle(operand.Mem{Base: values})
+		row := k.rowAt(0)
+		value := k.broadcastSingle(operand.Mem{Base: values})
 		k.scan("row", 8, func() {
 			y := k.op(k.VMULPS, value, k.at(x, 4))
 			k.add(y, y, k.at(row, 4))
@@ -157,7 +160,10 @@ func scatterOuter(c *build.Context) {
 
 func blend(c *build.Context) {
 	k := begin(c, "blendSIMD", "func(dst, x, y *float32, n int, c *[3]float32)", "blendSIMD is Blend. c has a, b and the least value that is kept.")
-	dst, x, y, by := k.pointer("dst"), k.pointer("x"), k.pointer("y"), k.constants(3)
+	dst := k.pointer("dst")
+	x := k.pointer("x")
+	y := k.pointer("y")
+	by := k.constants(3)
 	k.loop(8, func() {
 		sum := k.op(k.VMULPS, by[0], k.at(x, 4))
 		other := k.op(k.VMULPS, by[1], k.at(y, 4))
@@ -170,14 +176,24 @@ func blend(c *build.Context) {
 
 func assign(c *build.Context) {
 	k := begin(c, "assignSIMD", "func(shares, topics, weights, table, counts, prior *float32, n, rows int)", "assignSIMD is Assign.")
-	shares, topics, weights, table, counts, prior := k.pointer("shares"), k.pointer("topics"), k.pointer("weights"), k.pointer("table"), k.pointer("counts"), k.pointer("prior")
-	zero, one := k.zeros(1, k.YMM)[0], k.all(math.Float32bits(1))
+	shares := k.pointer("shares")
+	topics := k.pointer("topics")
+	weights := k.pointer("weights")
+	table := k.pointer("table")
+	counts := k.pointer("counts")
+	prior := k.pointer("prior")
+	zero := k.zeros(1, k.YMM)[0]
+	one := k.all(math.Float32bits(1))
 	k.repeat("rows", func() {
-		count, others, sum := k.broadcastSingle(operand.Mem{Base: counts}), k.YMM(), k.zeros(1, k.YMM)[0]
+		count := k.broadcastSingle(operand.Mem{Base: counts})
+		others := k.YMM()
+		sum := k.zeros(1, k.YMM)[0]
 		k.sub(others, count, one)
 		k.VMAXPS(zero, others, others)
 		k.scan("weigh", 8, func() {
-			share, rest, y := k.load(shares), k.load(topics), k.YMM()
+			share := k.load(shares)
+			rest := k.load(topics)
+			y := k.YMM()
 			k.mul(y, count, share)
 			k.sub(rest, rest, y)
 			k.VMAXPS(zero, rest, rest)
@@ -214,11 +230,21 @@ func assign(c *build.Context) {
 }
 
 // The offsets of the fields of topicmath.window, and its size.
-const windowFirst, windowPacked, windowPick, windowScale, windowPlace, windowMask, windowSize = 0, 4, 8, 40, 72, 104, 136
+const (
+	windowFirst  = 0
+	windowPacked = 4
+	windowPick   = 8
+	windowScale  = 40
+	windowPlace  = 72
+	windowMask   = 104
+	windowSize   = 136
+)
 
 // eachWindow runs the body for each of n windows, with its fields and its lanes in a row of the table and in a packed row.
 func (k *tableKernel) eachWindow(row, packed reg.Register, body func(field func(int) operand.Mem, inRow, inPacked operand.Mem)) {
-	w, first, at := k.pointer("windows"), k.GP64(), k.GP64()
+	w := k.pointer("windows")
+	first := k.GP64()
+	at := k.GP64()
 	field := func(offset int) operand.Mem { return operand.Mem{Base: w, Disp: offset} }
 	k.scan("window", 1, func() {
 		k.MOVL(field(windowFirst), first.As32())
@@ -233,7 +259,8 @@ func pack(c *build.Context) {
 	packed := k.pointer("packed")
 	k.loadTable()
 	width := k.pointer("width")
-	eta, zero := k.constants(1)[0], k.zeros(1, k.YMM)[0]
+	eta := k.constants(1)[0]
+	zero := k.zeros(1, k.YMM)[0]
 	k.repeat("rows", func() {
 		k.VMOVUPS(zero, operand.Mem{Base: packed, Index: width, Scale: 4, Disp: -32}) // the last window may end before the padding does
 		k.eachWindow(k.rowAt(0), packed, func(field func(int) operand.Mem, inRow, inPacked operand.Mem) {
@@ -272,14 +299,23 @@ func unpack(c *build.Context) {
 }
 
 func sweep(c *build.Context) {
-	const vectors, size = 8, 32
+	const vectors = 8
+	const size = 32
 	k := begin(c, "sweepSIMD", "func(x, b, gram, inverse *float32, n, rows int, largest *[2][8]float32)",
 		"sweepSIMD is Sweep for n = rows unknowns. largest is set to the largest change and value, by lane.")
-	x, b, gram, inverse, own := k.pointer("x"), k.pointer("b"), k.pointer("gram"), k.pointer("inverse"), k.pointer("x")
+	x := k.pointer("x")
+	b := k.pointer("b")
+	gram := k.pointer("gram")
+	inverse := k.pointer("inverse")
+	own := k.pointer("x")
 	y := k.zeros(3, k.YMM)
-	zero, change, largest, magnitude := y[0], y[1], y[2], k.all(1<<31-1)
+	zero := y[0]
+	change := y[1]
+	largest := y[2]
+	magnitude := k.all(1<<31 - 1)
 	k.repeat("rows", func() {
-		sums, other := k.zeros(vectors, k.YMM), k.integer(k.MOVQ, x)
+		sums := k.zeros(vectors, k.YMM)
+		other := k.integer(k.MOVQ, x)
 		k.scan("row", 1, func() {
 			g := k.broadcastSingle(k.at(gram, 4))
 			for i, sum := range sums {
@@ -290,7 +326,8 @@ func sweep(c *build.Context) {
 		})
 		by := k.broadcastSingle(operand.Mem{Base: inverse})
 		for i, sum := range sums {
-			y, old := k.loadSingles(operand.Mem{Base: b, Disp: size * i}), operand.Mem{Base: own, Disp: size * i}
+			y := k.loadSingles(operand.Mem{Base: b, Disp: size * i})
+			old := operand.Mem{Base: own, Disp: size * i}
 			k.sub(y, y, sum)
 			k.mul(y, y, by)
 			k.VMAXPS(zero, y, y)
@@ -308,20 +345,36 @@ func sweep(c *build.Context) {
 }
 
 func roundCounts(c *build.Context) {
-	const topicMask, noiseStep, lanesTable, topicsTable = 1<<11 - 1, 0x9e3779b9, 32, 32 + 256*8
+	const (
+		topicMask   = 1<<11 - 1
+		noiseStep   = 0x9e3779b9
+		lanesTable  = 32
+		topicsTable = 32 + 256*8
+	)
 	k := begin(c, "roundSIMD", "func(entries, counts *float32, topics *uint32, n int, c *float32, tables *uint32) (kept int)",
 		"roundSIMD is Rounding.round. It writes up to 8 numbers behind the entries.")
-	entries, counts, topics, tables, by := k.pointer("entries"), k.pointer("counts"), k.pointer("topics"), k.pointer("tables"), k.constants(4)
+	entries := k.pointer("entries")
+	counts := k.pointer("counts")
+	topics := k.pointer("topics")
+	tables := k.pointer("tables")
+	by := k.constants(4)
 	scale, least, noise, cleared := by[0], by[1], by[2], by[3]
-	one, mask, step, eight, past := k.all(math.Float32bits(1)), k.all(topicMask), k.all(8*noiseStep%(1<<32)), k.all(8), k.YMM()
+	one := k.all(math.Float32bits(1))
+	mask := k.all(topicMask)
+	step := k.all(8 * noiseStep % (1 << 32))
+	eight := k.all(8)
+	past := k.YMM()
 	k.VPADDD(operand.Mem{Base: tables}, noise, noise)
-	lanes, kept := k.loadIntegers(operand.Mem{Base: tables, Disp: topicsTable}), k.GP64()
+	lanes := k.loadIntegers(operand.Mem{Base: tables, Disp: topicsTable})
+	kept := k.GP64()
 	k.VMOVQ(k.count, past.AsX())
 	k.VPBROADCASTD(past.AsX(), past)
 	k.VPSUBD(past, lanes, past) // negative in the lanes before the end
 	k.XORQ(kept, kept)
 	k.loop(8, func() {
-		count, y, keeps := k.YMM(), k.YMM(), k.GP64()
+		count := k.YMM()
+		y := k.YMM()
+		keeps := k.GP64()
 		k.VMASKMOVPS(k.at(counts, 4), past, count)
 		k.VPANDN(count, cleared, count)
 		k.mul(count, count, scale)
@@ -365,7 +418,9 @@ func expandEntries(c *build.Context) {
 	k := begin(c, "expandAVX512", "func(row, entries *float32, n int, c *[2]uint32) (skipped uint32)",
 		"expandAVX512 is Expand. c has the mask of an entry's topic and the length of the row. The result is 0 unless a topic is beyond the row.")
 	row, entries, constants := k.pointer("row"), k.pointer("entries"), k.pointer("c")
-	topicMask, length, skipped := k.ZMM(), k.ZMM(), k.K()
+	topicMask := k.ZMM()
+	length := k.ZMM()
+	skipped := k.K()
 	k.VPBROADCASTD(operand.Mem{Base: constants}, topicMask)
 	k.VPBROADCASTD(operand.Mem{Base: constants, Disp: 4}, length)
 	k.KXORW(skipped, skipped, skipped)
@@ -395,7 +450,11 @@ func expandCodes(c *build.Context) {
 	scale := k.apply(k.VPBROADCASTD, operand.Mem{Base: constants, Disp: 4})
 	k.scan("loop", 16, func() {
 		left, lanes := k.nextSixteen()
-		bits, taken, inRow, present, loaded := k.GP64(), k.GP64(), k.K(), k.K(), k.K()
+		bits := k.GP64()
+		taken := k.GP64()
+		inRow := k.K()
+		present := k.K()
+		loaded := k.K()
 		k.MOVWQZX(operand.Mem{Base: bitmap}, bits)
 		k.BZHIQ(left, bits, bits)
 		k.KMOVW(bits.As32(), present)
@@ -443,7 +502,8 @@ func topicBits(c *build.Context) {
 	k := begin(c, "topicBitsAVX512", "func(entries *float32, n int, c *[4]uint32) (bitmap uint64)",
 		"topicBitsAVX512 returns a bit for each of 64 topics, which is set if an entry has it. c has the mask of an entry's",
 		"topic, the first of the topics, 32 and 1.")
-	entries, constants := k.pointer("entries"), k.broadcastWords(4)
+	entries := k.pointer("entries")
+	constants := k.broadcastWords(4)
 	mask, first, half, one := constants[0], constants[1], constants[2], constants[3]
 	halves := k.cleared(k.VPXORD, 2, k.ZMM)
 	k.scan("loop", 16, func() {
@@ -471,10 +531,13 @@ func (k *kernel) broadcastWords(n int) (z []reg.VecVirtual) {
 
 // setCodes writes the kernel that encodes the counts of a compact row.
 func setCodes(c *build.Context) {
-	const codeShift, mantissaBits = 20, 23
+	const codeShift = 20
+	const mantissaBits = 23
 	k := begin(c, "setCodesAVX512", "func(codes *byte, entries *float32, n int, c *[3]uint32) (exponent uint32)",
 		"setCodesAVX512 is setCodes. c has the most that rounding adds to a count's bits, topExponent and noiseStep.")
-	codes, entries, constants := k.pointer("codes"), k.pointer("entries"), k.broadcastWords(3)
+	codes := k.pointer("codes")
+	entries := k.pointer("entries")
+	constants := k.broadcastWords(3)
 	mostNoise, top, noiseStep := constants[0], constants[1], constants[2]
 	zeros := k.cleared(k.VPXORD, 2, k.ZMM)
 	zero, largest := zeros[0], zeros[1]
