@@ -43,7 +43,7 @@ features = [
     {"category": "ad"},
     {"cross": ["site", "ad"]},
 ]
-search = GridSearchCV(parley.Classifier(features=features), {"l2": [1e-4, 1e-2]}, scoring="roc_auc", cv=3)
+search = GridSearchCV(parley.Classifier(features=features), {"l2": [1e-4, 1e-3]}, scoring="roc_auc", cv=3)
 crossed_auc = search.fit(train, train_clicked).score(test, test_clicked)
 print(f"AUC with the cross: {crossed_auc:.3f}, at {search.best_params_}")
 
