@@ -139,7 +139,8 @@ func (p *path) convergesFast() bool {
 
 // overfitsAtOnce reports whether a job that saves passes may end a level after its first step, because that has raised
 // the validation loss. The rise could also be the fault of a poor step, and its size decides where bestStrength puts
-// the minimum. So the previous level must have converged fast, and this step must have had about the right length.
+// the minimum. So the last step before this level must have gained little, and this one must have had about the right
+// length.
 func (p *path) overfitsAtOnce(pass *passSums) bool {
 	// On a parabola, a step to the minimum gains half of what its slope predicts. One that is too short or too long by
 	// some fraction misses that share by half of the fraction.
@@ -147,10 +148,11 @@ func (p *path) overfitsAtOnce(pass *passSums) bool {
 	if !p.savesPasses() || p.steps != 1 || p.validation <= p.validationBefore {
 		return false
 	}
-	// These are the last two steps before this level. The later one must also be small beside this level's.
-	convergedFast := p.level > 1 && p.decreases[1] <= fastRatio*min(p.decreases[2], p.decreases[0])
+	// The last step before this level must be small beside both its neighbors: this step, and the one before it. That one
+	// belongs to an even earlier level if the previous level took a single step.
+	gainedLittle := p.level > 1 && p.decreases[1] <= fastRatio*min(p.decreases[2], p.decreases[0])
 	share := p.decreases[0] / -pass.trial[termSlope]
-	return convergedFast && math.Abs(share-0.5) <= mostLengthError/2
+	return gainedLittle && math.Abs(share-0.5) <= mostLengthError/2
 }
 
 // triesWeaker reports whether the next level, with a weaker penalty, is worth its passes.
