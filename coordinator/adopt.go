@@ -118,14 +118,20 @@ func (m *Machine) reconcile() {
 	}
 }
 
-// canFailOverAbsent reports whether the nodes that have reconnected can replace the absent ones without a
-// rollback.
+// canFailOverAbsent reports whether the nodes that have reconnected can replace the absent ones. They cannot if an
+// absent node may have the only copy of a range, be it the range itself or the replica of a server that has died.
 func (r *rangeSet) canFailOverAbsent(t *coordinatorTakeover) bool {
 	if t.mode != adoptWork || !t.anyHasState() {
 		return false
 	}
+	absent := t.absent()
 	for i, node := range r.servers {
-		if _, back := t.inventories[node]; !back && !t.hasReplica(param.RangeID(i), r.replicas[i]) {
+		id := param.RangeID(i)
+		c := r.replicas[id]
+		if t.has(node, id) || t.hasReplica(id, c) {
+			continue
+		}
+		if slices.Contains(absent, node) || slices.Contains(absent, c.node) {
 			return false
 		}
 	}

@@ -104,6 +104,29 @@ func TestTakeoverWithDead(t *testing.T) {
 	f.done()
 }
 
+// TestTakeoverWaitsForReplica: if a server has died with the coordinator, the node with its replica is not replaceable.
+// The job waits for it beyond Limits.Return, and then fails over.
+func TestTakeoverWaitsForReplica(t *testing.T) {
+	f := running(t, "run.replicas=2", "run.ranges=1")
+	f.pass(10 * time.Second)
+	primary := f.ranges.servers[0]
+	c := f.ranges.replicas[0]
+	f.Step(f.now, primary, ReplicateResponse{Range: 0, View: c.view})
+	holder := f.members.find(c.node).Member
+
+	f.restarted(func(id param.NodeID) bool { return id != primary && id != c.node })
+	f.Gone(f.now, primary)
+	f.pass(testLimits.Takeover / 2)
+	if !f.TakingOver() {
+		t.Fatal("the job does not wait for the only copy of its range")
+	}
+	f.Join(f.now, holder)
+	f.Step(f.now, c.node, NodeInventory{Any: true, Ranges: []param.RangeID{param.RangeID(0).Copy(c.view)}})
+	if f.TakingOver() || f.ranges.era != 0 || f.ranges.servers[0] != c.node {
+		t.Errorf("no failover to %s: era %d, servers %v", c.node, f.ranges.era, f.ranges.servers)
+	}
+}
+
 // TestTakeoverInEachPhase: before training the job starts over.
 func TestTakeoverInEachPhase(t *testing.T) {
 	for _, p := range phases {
