@@ -169,9 +169,14 @@ func (g *gossipMembership) Peers() []gossip.Member { return g.cluster.Members() 
 // Settled implements rafthost.Gossip.
 func (g *gossipMembership) Settled() bool { return g.cluster.Settled() }
 
-// Announce implements rafthost.Gossip.
+// Announce implements rafthost.Gossip. A new leader tells each node directly, since it gives up on replaceable nodes
+// that have not registered within a second.
 func (g *gossipMembership) Announce(state gossip.RaftState) error {
-	return g.updateMeta(func(m *gossip.Meta) { m.Council = state })
+	err := g.updateMeta(func(m *gossip.Meta) { m.Council = state })
+	if err == nil && state.Leads > 0 {
+		g.cluster.TellAll()
+	}
+	return err
 }
 
 // leaderOf returns the member that leads in the highest term. A node knows better than gossip whether it leads itself.

@@ -38,9 +38,6 @@ const (
 	joinTime = 100 * time.Millisecond
 	// leaveTime bounds the broadcast of the leave message.
 	leaveTime = 400 * time.Millisecond
-	// announceTime bounds the wait until a changed Meta has been sent. To a single neighbour that takes four
-	// gossip rounds of 200 ms.
-	announceTime = 3 * time.Second
 )
 
 // Cluster is one node's view of the cluster membership.
@@ -51,9 +48,15 @@ type Cluster struct {
 	keys      *memberlist.Keyring // nil without keys
 	killed    chan struct{}
 	kill      sync.Once
+	tell      chan struct{}         // capacity 1: TellAll has been called
 	settled   atomic.Bool           // the seeds were joined, or none of them was running
 	failure   atomic.Pointer[error] // of the last attempt to join the seeds
 
+	// setting is held by SetMeta, so that the revisions reach memberlist in their order.
+	setting struct {
+		sync.Mutex
+		revision uint64 // the last Meta.Revision
+	}
 	mu struct {
 		sync.Mutex
 		meta []byte                 // packed
@@ -70,7 +73,7 @@ func New(cfg Config) (*Cluster, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, fmt.Errorf("gossip: %w", err)
 	}
-	c := &Cluster{cfg: cfg, killed: make(chan struct{})}
+	c := &Cluster{cfg: cfg, killed: make(chan struct{}), tell: make(chan struct{}, 1)}
 	c.members = newMembers(cfg.Logger)
 	var err error
 	if c.mu.meta, err = cfg.Meta.pack(); err != nil {
@@ -110,6 +113,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	joining := make(chan struct{})
 	wg.Go(func() { defer close(joining); c.rejoin(ctx, list) })
+	wg.Go(func() { c.sendDirectly(ctx, list) })
 	select {
 	case <-ctx.Done():
 		c.leave(list, joining)
@@ -170,8 +174,12 @@ func (c *Cluster) Kill() {
 	})
 }
 
-// SetMeta changes and broadcasts the node's metadata.
+// SetMeta changes the node's metadata, and has it gossiped. It does not wait for that.
 func (c *Cluster) SetMeta(m Meta) error {
+	c.setting.Lock()
+	defer c.setting.Unlock()
+	c.setting.revision++
+	m.Revision = c.setting.revision
 	b, err := m.pack()
 	if err != nil {
 		return err
@@ -183,8 +191,12 @@ func (c *Cluster) SetMeta(m Meta) error {
 	if list == nil {
 		return ErrNotRunning
 	}
-	if err := list.UpdateNode(announceTime); err != nil {
-		return fmt.Errorf("announce the change: %w", err)
+	// UpdateNode queues the broadcast, and then waits for its last transmission. It can miss that event and wait out its
+	// timeout, which would hold up the next change. So it gets the shortest timeout, which is its only error.
+	_ = list.UpdateNode(time.Nanosecond)
+	// memberlist drops the change if it refutes a suspicion of this node at the same moment.
+	if m.isNewerThan(c.members.find(c.cfg.Name).Meta) {
+		return errors.New("the change was not announced")
 	}
 	return nil
 }
@@ -215,7 +227,8 @@ func (c *Cluster) setList(list *memberlist.Memberlist) {
 	c.mu.list = list
 }
 
-// metaDelegate supplies the node's metadata to memberlist. Its other methods do nothing.
+// metaDelegate supplies the node's metadata to memberlist, and receives that which other nodes send directly. Its other
+// methods do nothing.
 type metaDelegate Cluster
 
 func (d *metaDelegate) NodeMeta(int) []byte {
@@ -224,7 +237,6 @@ func (d *metaDelegate) NodeMeta(int) []byte {
 	return d.mu.meta
 }
 
-func (*metaDelegate) NotifyMsg([]byte)                {}
 func (*metaDelegate) GetBroadcasts(int, int) [][]byte { return nil }
 func (*metaDelegate) LocalState(bool) []byte          { return nil }
 func (*metaDelegate) MergeRemoteState([]byte, bool)   {}

@@ -333,7 +333,8 @@ func TestSetMeta(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	a.until(t, "b updated", func() bool { return slices.Equal(a.Members()[1].Roles, m.Roles) })
+	m.Revision = 4
+	a.until(t, "the last revision", func() bool { return a.Members()[1].Revision == m.Revision })
 	if diff := cmp.Diff(m, a.Members()[1].Meta); diff != "" {
 		t.Error(diff)
 	}

@@ -65,15 +65,39 @@ func (ms *memberTable) member(n *memberlist.Node) Member {
 	return Member{Name: n.Name, Gossip: n.Address(), Meta: meta}
 }
 
+// put adds or replaces a member, as gossip describes it. Metadata that has arrived directly stays if it is newer.
 func (ms *memberTable) put(m Member) {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
 	if ms.mu.muted {
 		return
 	}
+	if known := ms.mu.byName[m.Name]; known.isNewerThan(m.Meta) {
+		m.Meta = known.Meta
+	}
 	ms.mu.byName[m.Name] = m
 	ms.mu.sorted = nil
 	ms.mu.met = ms.mu.met || len(ms.mu.byName) > 1
+}
+
+// updateMeta takes the metadata that a member has sent directly, if it is newer. An unknown sender is ignored, because
+// memberlist would never report its death.
+func (ms *memberTable) updateMeta(name string, meta Meta) {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	m, known := ms.mu.byName[name]
+	if known && !ms.mu.muted && meta.isNewerThan(m.Meta) {
+		m.Meta = meta
+		ms.mu.byName[name] = m
+		ms.mu.sorted = nil
+	}
+}
+
+// find returns a live member, or the zero Member.
+func (ms *memberTable) find(name string) Member {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	return ms.mu.byName[name]
 }
 
 // metOthers reports whether there has ever been a member besides this node.

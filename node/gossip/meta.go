@@ -19,6 +19,9 @@ type Meta struct {
 	Bind string `json:"b"`
 	// Started is when the process started, in Unix nanoseconds. It orders members by age, and reveals restarts.
 	Started int64 `json:"s"`
+	// Revision counts the calls of Cluster.SetMeta, which sets it. It orders the versions of one process's metadata,
+	// since a direct message may overtake gossip.
+	Revision uint64 `json:"n,omitempty"`
 	// Version is the build that the member runs.
 	Version string `json:"v,omitempty"`
 	// Keys is the version of the member's keyring, in a cluster with TLS.
@@ -38,6 +41,11 @@ type RaftState struct {
 	Out     bool   `json:"x,omitempty"` // it was removed from the group, and counts for nothing
 	Old     bool   `json:"o,omitempty"` // it has jobs from running standalone, which a new group must take over
 	Leads   uint64 `json:"l,omitempty"` // the term in which it leads, 0 if it does not
+}
+
+// isNewerThan reports whether m is a later version of the metadata of the same process.
+func (m Meta) isNewerThan(other Meta) bool {
+	return m.Started == other.Started && m.Revision > other.Revision
 }
 
 // pack encodes m as JSON: readable in a packet dump, and members of different

@@ -34,6 +34,8 @@ const (
 	commitTimeout = 10 * time.Second
 	// leaderlessFor is how long a coordinator is without a leader before it logs why.
 	leaderlessFor = 5 * time.Second
+	// announceInterval is how often the Raft state is checked for changes to publish. Gossip sends no more often.
+	announceInterval = 200 * time.Millisecond
 )
 
 // Config describes the node that a Host runs on.
@@ -55,7 +57,7 @@ type Gossip interface {
 	Settled() bool
 	// Leader returns the address of another node that claims to be the leader, or "".
 	Leader() string
-	// Announce publishes this coordinator's state in the group.
+	// Announce publishes this coordinator's state in the group. It does not wait for other nodes.
 	Announce(gossip.RaftState) error
 }
 
@@ -70,6 +72,8 @@ type Host struct {
 	// jobEnded says that there may be models which this coordinator lacks.
 	jobEnded atomic.Bool
 	copying  sync.Mutex // held while a model is copied
+	// leadChanged, of capacity 1, says that this coordinator has gained or lost the leadership.
+	leadChanged chan struct{}
 
 	mu    sync.Mutex
 	peers map[raftgroup.ID]chan []byte
@@ -79,7 +83,7 @@ type Host struct {
 
 // New opens the Raft log, or prepares to form a group. Call Attach before Run.
 func New(config Config) (*Host, error) {
-	h := &Host{config: config, peers: map[raftgroup.ID]chan []byte{}}
+	h := &Host{config: config, peers: map[raftgroup.ID]chan []byte{}, leadChanged: make(chan struct{}, 1)}
 	if err := recoverJobs(config.JobsDir); err != nil {
 		return nil, err
 	}
@@ -190,22 +194,23 @@ func (h *Host) raftState() gossip.RaftState {
 	return gossip.RaftState{ID: uint64(h.ID()), Size: h.config.Size, Belongs: h.Joined(), Out: h.Removed(), Old: h.hasJobs, Leads: term}
 }
 
-// leaderAnnouncements is how many times a new leader announces itself by gossip. A single broadcast misses about one
-// node in fifty, and such a node would be declared lost before it found the leader.
-const leaderAnnouncements = 3
-
-// announceChanges publishes each change of the Raft state.
+// announceChanges publishes each change of the Raft state, and one of leadership at once.
 func (h *Host) announceChanges(ctx context.Context) {
-	told, times := gossip.RaftState{}, 0
+	ticker := time.NewTicker(announceInterval)
+	defer ticker.Stop()
+	var told gossip.RaftState
 	for ctx.Err() == nil {
-		now := h.raftState()
-		if now != told {
-			told, times = now, 0
+		if now := h.raftState(); now != told {
+			err := h.config.Gossip.Announce(now)
+			if err == nil { // otherwise the next tick tries again
+				told = now
+			}
 		}
-		if (times == 0 || now.Leads > 0 && times < leaderAnnouncements) && h.config.Gossip.Announce(now) == nil {
-			times++
+		select {
+		case <-h.leadChanged:
+		case <-ticker.C:
+		case <-ctx.Done():
 		}
-		clock.Sleep(ctx, 20*time.Millisecond)
 	}
 }
 
@@ -235,6 +240,7 @@ func (h *Host) logWaitReason(ctx context.Context) {
 
 // lead starts or stops the coordinator when leadership changes.
 func (h *Host) lead(leads bool) {
+	defer clock.Wake(h.leadChanged) // last, so that the coordinator is ready for the nodes that then come
 	if !leads {
 		h.coord.Lead(nil)
 		return
