@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -184,6 +185,9 @@ func runAgent(ctx context.Context, o agentOptions, bindGiven bool) error {
 	defer release()
 	if !slices.Contains(o.roles, "trainer") {
 		garbage.Allow(garbage.ForServers)
+	}
+	if o.pprof {
+		runtime.MemProfileRate = heapProfileRate
 	}
 	secrets := o.secretFiles()
 	m, err := o.credentials(ctx, logger)
