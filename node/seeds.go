@@ -95,11 +95,11 @@ func (n *Node) waitReason() string {
 	return ""
 }
 
-// seeds returns the nodes to join, and why others are missing. It asks those nodes each time,
-// since a restart may change a gossip address. A coordinator also asks the missing members of its Raft group, because
-// the node named by --join may be gone for good.
+// seeds returns the nodes to join, and why others are missing. It keeps no answers, since a restart may change a gossip
+// address. A coordinator also asks the missing members of its Raft group, because the node named by --join may be gone
+// for good.
 func (g *gossipMembership) seeds(ctx context.Context) ([]gossip.Seed, error) {
-	joins := slices.Clone(g.node.config.Gossip.Join)
+	joins := seedsToAsk(g.node.config.Gossip.Join, g.cluster.Members(), g.node.agent.CoordinatorName())
 	if h := g.node.raft; h != nil {
 		for id, address := range h.Addresses() {
 			if h.LiveAddress(id) == "" && !slices.Contains(joins, address) {
@@ -109,6 +109,21 @@ func (g *gossipMembership) seeds(ctx context.Context) ([]gossip.Seed, error) {
 	}
 	answers := g.askSeeds(ctx, joins)
 	return answers.seeds, dial.Join(answers.failures...)
+}
+
+// seedsToAsk returns a copy of the addresses of --join, without those of members. Each request takes a new connection,
+// and its reply lists the whole cluster, so their cost to a common seed would grow with the square of the nodes.
+//
+// A node asks all its seeds unless it is registered with a coordinator whose name gossip knows. That one may otherwise
+// have been restarted, and gossip takes seconds to drop its predecessor at the same address.
+func seedsToAsk(joins []string, members []gossip.Member, coordinator string) []string {
+	joins = slices.Clone(joins)
+	if !slices.ContainsFunc(members, func(m gossip.Member) bool { return m.Name == coordinator }) {
+		return joins
+	}
+	return slices.DeleteFunc(joins, func(join string) bool {
+		return slices.ContainsFunc(members, func(m gossip.Member) bool { return m.Bind == join })
+	})
 }
 
 // seedAnswers collects the results of asking seeds.

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -15,6 +16,7 @@ import (
 	"parley/internal/net/dial"
 	"parley/internal/net/rpc"
 	"parley/node/client"
+	"parley/node/gossip"
 )
 
 // fakeDNS plays a name server that knows one name. Its addresses may change.
@@ -137,6 +139,21 @@ func TestSeedsOfName(t *testing.T) {
 		answers := n.members.(*gossipMembership).askSeeds(t.Context(), []string{"cluster:" + port})
 		if len(answers.seeds) != 1 || answers.seeds[0].Gossip != live.Gossip() || len(answers.failures) > seedsPerName {
 			t.Fatalf("found %v, with the failures %v", answers.seeds, answers.failures)
+		}
+	}
+}
+
+// TestSeedsToAsk: a node leaves a seed in peace only while gossip knows both it and the node's coordinator.
+func TestSeedsToAsk(t *testing.T) {
+	joins := []string{"a:1", "b:1"}
+	members := []gossip.Member{{Name: "a:1-first", Meta: gossip.Meta{Bind: "a:1"}}}
+	for coordinator, want := range map[string][]string{
+		"a:1-first":     {"b:1"},
+		"a:1-restarted": {"a:1", "b:1"},
+		"":              {"a:1", "b:1"},
+	} {
+		if got := seedsToAsk(joins, members, coordinator); !slices.Equal(got, want) {
+			t.Errorf("with the coordinator %q it asks %v, want %v", coordinator, got, want)
 		}
 	}
 }

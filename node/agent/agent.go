@@ -201,6 +201,19 @@ func (a *Agent) queueRejection(r *parleyv1.Refused) {
 // InSession reports whether the node is registered with a coordinator now.
 func (a *Agent) InSession() bool { return a.inSession.Load() }
 
+// CoordinatorName returns the name of the node with which this one is registered now, or "".
+func (a *Agent) CoordinatorName() string {
+	a.mu.Lock()
+	s := a.mu.session
+	a.mu.Unlock()
+	if s == nil {
+		return ""
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.coordinator
+}
+
 // IsLeftOut reports whether the coordinator gives a node no work, because others cannot reach it.
 func (a *Agent) IsLeftOut(node string) bool {
 	return slices.Contains(a.absent.Load().GetLeftOut(), node)
