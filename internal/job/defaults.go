@@ -24,6 +24,7 @@ func (d *decoder) applyDefaults(j *Job) {
 		options.applyDefaults(d, j)
 	}
 	d.defaultVocabulary(j)
+	d.defaultTextTolerance(j)
 	d.defaultRun(j)
 	d.defaultStream(j)
 }

@@ -24,7 +24,7 @@ type Model struct {
 	Topics int `json:"topics,omitempty" jsonschema:"minimum=1,maximum=2000" jsonschema_description:"Number of topics (components), for lsi, lda and nmf; 100 by default."`
 	LDAOptions
 	ALSOptions
-	Tolerance float64 `json:"tolerance,omitempty" jsonschema:"exclusiveMinimum=0,exclusiveMaximum=1" jsonschema_description:"Convergence tolerance. For lsi: the residual ‖Aᵀu - σv‖/σ₁ of each singular triplet, 1e-6 by default. For nmf: the relative decrease of the objective in a pass, 1e-5 by default. For lda: that of the held-out perplexity, 0.001 by default unless model.passes or run.stop is set. For als: that of the objective, 0.001 by default unless model.passes is set."`
+	Tolerance float64 `json:"tolerance,omitempty" jsonschema:"exclusiveMinimum=0,exclusiveMaximum=1" jsonschema_description:"Convergence tolerance. For lsi: the residual ‖Aᵀu - σv‖/σ₁ of each singular triplet, 1e-6 by default. For nmf: the relative decrease of the objective in a pass, by default 3e-5 on text and otherwise 1e-5. For lda: that of the held-out perplexity, 0.001 by default unless model.passes or run.stop is set. For als: that of the objective, 0.001 by default unless model.passes is set."`
 	LSIOptions
 	Passes      int         `json:"passes,omitempty" jsonschema:"minimum=1,maximum=1000000" jsonschema_description:"Maximum number of passes over the data; by default 1000 for lsi, 100 for lda, 500 for nmf and 50 for als."`
 	MultiClass  string      `json:"multi_class,omitempty" jsonschema:"enum=multinomial,enum=ovr" jsonschema_description:"Multiclass strategy of softmax: multinomial (the default) or ovr (one-vs-rest logistic regression)."`

@@ -74,6 +74,11 @@ func (j *Job) WithDefaultsOf(earlier *Job) *Job {
 	if earlier.Run.Rules < 9 && j.Model.Block != 0 && earlier.Model.Passes == then && j.Model.Passes == now {
 		former.Model.Passes, former.Run.Epochs = then, then
 	}
+	const formerTolerance = 1e-5 // of nmf on text, up to version 16 of the rules
+	if earlier.Run.Rules <= 16 && j.factorizesText() &&
+		earlier.Model.Tolerance == formerTolerance && j.Model.Tolerance == nmfTextTolerance {
+		former.Model.Tolerance = formerTolerance
+	}
 	if earlier.Run.HasFixedDefaults() && j.Auto != nil && j.Auto.Given && (earlier.Auto == nil || earlier.Auto.Given) {
 		former.Auto = earlier.Auto
 	}

@@ -9,6 +9,21 @@ import (
 // AutoMaxTerms is the default of data.text.max_terms for topic models.
 const AutoMaxTerms = 100_000
 
+// nmfTextTolerance is the default of model.tolerance for nmf on text. With the lower default of other data, the last
+// passes only move a few topics. That can take half of the time, and lowers the error by at most about 0.1%
+// (experiments/topics). Other data keeps the lower default, since its topics may be nearly parallel, and converge slowly.
+const nmfTextTolerance = 3e-5
+
+// factorizesText reports whether the job trains nmf on the terms of documents.
+func (j *Job) factorizesText() bool { return j.Model.Kind == "nmf" && j.Data.Text != nil }
+
+// defaultTextTolerance applies nmfTextTolerance.
+func (d *decoder) defaultTextTolerance(j *Job) {
+	if j.factorizesText() && !d.given("model.tolerance") {
+		j.Model.Tolerance = nmfTextTolerance
+	}
+}
+
 // defaultVocabulary gives a topic model of raw text a pruned vocabulary, and lists the keys that it sets in AutoTopics.
 func (d *decoder) defaultVocabulary(j *Job) {
 	t, k := j.Data.Text, j.Model.About()
