@@ -70,6 +70,8 @@ type PathSettings struct {
 	// distance, so that the Newton step of a rare column would overshoot.
 	BoundSteps bool `json:"bound_steps,omitempty"`
 	LogLink    bool `json:"log_link,omitempty"`
+	// MostCurvature is the largest second derivative of the logistic loss. It is 0 for other losses.
+	MostCurvature float64 `json:"most_curvature,omitempty"`
 	// Dense says that most columns are numbers that every row has, such as an embedding.
 	Dense bool `json:"dense,omitempty"`
 	// Head has the columns whose correlations precondition the steps, ascending. These are measured on SampleRate of the rows.

@@ -56,6 +56,9 @@ func (x *Problem) followPath(j *job.Job, p *plan.Plan) {
 	x.setStrengths(s, j)
 	s.LogLink = x.loss.Labels == objective.Counts
 	s.BoundSteps = !x.documents(j) && !x.loss.IsLeastSquares()
+	if x.loss.Link == objective.Logit && x.loss.Formula == nil {
+		s.MostCurvature = 0.25 // p·(1-p) at p = 1/2
+	}
 	// Documents get no head (see setHead), since terms are hardly correlated. Nor do several classes with L1, since
 	// each would need a matrix for its own nonzero weights.
 	if !x.documents(j) && (j.Model.L1 == 0 || s.Outputs == 1) {

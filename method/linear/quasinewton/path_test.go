@@ -304,6 +304,32 @@ func TestWhenThePreconditionerIsRefreshed(t *testing.T) {
 	}
 }
 
+// On large data, a logistic fit to noisy labels keeps its preconditioner, also when the folds end.
+func TestSteadyCurvatureIsNotMeasuredAgain(t *testing.T) {
+	for name, c := range map[string]struct {
+		edit func(*solver)
+		want bool
+	}{
+		"after some steps":         {func(*solver) {}, false},
+		"on other rows":            {func(s *solver) { s.line.StepLength = 0 }, false},
+		"after many steps":         {func(s *solver) { s.age = mostAge }, true},
+		"after a rejected step":    {func(s *solver) { s.line.Backtracks = 1 }, true},
+		"with a rare class":        {func(s *solver) { s.curvature[0] = 0.02 }, true},
+		"when the fit starts over": {func(s *solver) { s.path.gain, s.line.StepLength = 0, 0 }, true},
+		"on small data":            {func(s *solver) { s.folds = 5 }, true},
+		"with another loss":        {func(s *solver) { s.MostCurvature = 0 }, true},
+	} {
+		p := testPath(1)
+		p.passes, p.gain = 5, 0.1
+		p.BoundSteps, p.MostCurvature = true, 0.25
+		s := &solver{Method: p.Method, path: p, age: 4, curvature: []float64{0.16}, line: lbfgs.LineSearch{StepLength: 1}}
+		c.edit(s)
+		if got := s.task().refresh; got != c.want {
+			t.Errorf("%s: refresh is %t", name, got)
+		}
+	}
+}
+
 // A pass with a fold trains on the other rows, and bounds the loss of an outlier among those of the fold.
 func TestSumsOfAPassWithAFold(t *testing.T) {
 	rows := weighted(generate(500, 3, 1), rand.New(rand.NewPCG(1, 2)), 0)

@@ -102,8 +102,11 @@ func (s *solver) Penalty() float64 { return s.l2 + s.path.strength() }
 // Progress implements ps.ProgressReporter.
 func (s *solver) Progress(int64) optim.Progress { return s.reported }
 
+// mostAge is the most accepted points that a preconditioner serves while the curvature changes.
+const mostAge = 8
+
 // task returns the instructions for the next pass. It asks to refresh the preconditioner if the pass evaluates no new
-// step, as after a change of the rows, and soon after a rejected step. Otherwise the interval grows from 2 to 8
+// step, as after a change of the rows, and soon after a rejected step. Otherwise the interval grows from 2 to mostAge
 // accepted points, since the curvature changes less as the fit converges. The intervals trade the cost of
 // measuring, which triples what a pass pushes, against the extra steps that an outdated preconditioner takes.
 func (s *solver) task() task {
@@ -112,14 +115,17 @@ func (s *solver) task() task {
 	// BoundSteps marks a loss whose curvature changes much within a step, and Backtracks counts the rejected steps
 	// since the last accepted point.
 	volatile := s.line.Backtracks > 0 || s.Outputs > 1 && s.BoundSteps
-	stale := volatile && s.age > 0 || s.age >= min(8, 2+s.path.passes/3)
+	stale := volatile && s.age > 0 || s.age >= min(mostAge, 2+s.path.passes/3)
 	// Dense says that most columns are numbers that every row has.
 	if s.Dense { // measuring costs several passes, and the curvature of a dense column changes slowly
-		stale = s.line.Backtracks > 0 && s.age > 1 || s.age >= min(8, 3+s.path.passes/2)
+		stale = s.line.Backtracks > 0 && s.age > 1 || s.age >= min(mostAge, 3+s.path.passes/2)
 	}
 	// Stepped is false if the trial point is the accepted point. Dispersion is the factor by which the loss's likelihood
 	// scales the variance of a label. It is 0 only for the squared loss, where the residuals estimate it instead.
 	t.refresh = !s.line.Stepped() || stale && s.Dispersion != 0 // the squared loss has a constant curvature
+	if s.curvatureIsSteady() && s.age < mostAge {
+		t.refresh = false
+	}
 	// The first HeadAfter passes do without the Gram matrix.
 	t.postponed = s.path.passes < s.HeadAfter
 	// Once the postponement has ended, every pass measures the Gram matrix until one of them is accepted.
@@ -127,6 +133,19 @@ func (s *solver) task() task {
 		t.refresh = true
 	}
 	return t
+}
+
+// curvatureIsSteady reports whether a job that saves passes may keep its preconditioner, even when the validation rows
+// join the training rows. The curvature of the logistic loss is p·(1-p) for the predicted probability p, which is flat
+// around p = 1/2. So while its mean is over half of the largest possible value, most rows have about the curvature with
+// which they were measured. That is so for noisy labels without a rare class. A rejected step shows that it is not.
+func (s *solver) curvatureIsSteady() bool {
+	// Nothing is gained yet when a fit begins or starts over, and the preconditioner then belongs to other weights.
+	// BoundSteps keeps a column in check whose statistics are too small, such as one that only validation rows have had.
+	if !s.path.savesPasses() || s.path.gain <= 0 || !s.BoundSteps || s.Dense || s.line.Backtracks > 0 {
+		return false
+	}
+	return s.MostCurvature > 0 && s.curvature[0] > s.MostCurvature/2
 }
 
 // exchangeSize returns the size of a rangeMessage in a round: the number of sums (terms) and of broadcast values
