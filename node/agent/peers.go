@@ -225,6 +225,9 @@ func (a *Agent) Rows(ctx context.Context, m *parleyv1.GetRowsRequest, buffer *[]
 		for spans := p.GetSpans(); len(spans) >= 2; spans = spans[2:] {
 			r.Runs = append(r.Runs, plan.Shard{FirstRow: spans[0], Rows: spans[1]})
 		}
+		if m.GetShard() != nil { // these are rows of the sample, which all trainers send to one of them
+			rpc.CompressReplies(ctx)
+		}
 		return w.serveRows(ctx, p.GetSplit(), r, buffer)
 	case *parleyv1.GetRowsRequest_Categories:
 		return w.data.serveCategories(ctx, want.Categories, buffer)

@@ -12,8 +12,8 @@ import (
 	"parley/internal/process/panics"
 )
 
-// CompressReplies has gRPC compress the replies of the call that ctx belongs to. It is for the files and parts of models,
-// which all pass through one link at the end of a job, and whose text and ids shrink to less than half.
+// CompressReplies has gRPC compress the replies of the call that ctx belongs to. It is for data that passes through one
+// link while the whole job waits, and shrinks to less than half: the rows of the sample, and the files and parts of models.
 func CompressReplies(ctx context.Context) {
 	// This fails, and the replies stay as they are, within one process and for a client that does not know zstd.
 	_ = grpc.SetSendCompressor(ctx, compressorName)
