@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 )
 
 // This file adds two contributions to a full-batch method that list different keys. A trainer pushes only the keys that
@@ -48,9 +49,12 @@ type keyUnion struct {
 	inputs [2][]uint32 // copies of the key lists of the left and of the right team
 	keys   []uint32    // their union, which is the key list of the sum
 	places [2][]uint32 // for each of inputs, the positions of its elements in keys
-	spare  []float32   // memory for the sum, or nil while that is in use
 	used   bool        // the current pass has needed this union; otherwise the roundCollector drops it
 }
+
+// unionSums has the memory for the sums of all unions. A sum is needed only until it has been added to its sibling, so
+// few of them are in use at a time.
+var unionSums buffer.SizedPool[float32]
 
 // add returns the sum of two contributions. Each has slots float32s for each of its keys, followed by equally many
 // scalars. The caller calls done when it no longer needs the sum, whose memory is then reused.
@@ -61,8 +65,10 @@ func (u *keyUnion) add(left, right *Push, slots int) (change []float32, done fun
 	}
 	n := len(u.keys)
 	// The sum begins as zeros for the keys, followed by the scalars of the left team.
-	change = append(append(u.spare[:0], make([]float32, n*slots)...), left.Change[len(left.Offsets)*slots:]...)
-	u.spare = nil
+	scalars := left.Change[len(left.Offsets)*slots:]
+	change = unionSums.Get(n*slots + len(scalars))
+	clear(change[:n*slots])
+	copy(change[n*slots:], scalars)
 	for side, p := range [2]*Push{left, right} {
 		for s, m := 0, len(p.Offsets); s < slots; s++ {
 			// This adds slot s of the side's i-th key to that of the key at places[side][i] in the sum.
@@ -71,5 +77,5 @@ func (u *keyUnion) add(left, right *Push, slots int) (change []float32, done fun
 	}
 	// The scalars are float64s, each stored as two float32 words. The 0 says that no plain float32s precede them.
 	linalg.AddMixed(change[n*slots:], right.Change[len(right.Offsets)*slots:], 0)
-	return change, func() { u.spare = change }
+	return change, func() { unionSums.Put(change) }
 }

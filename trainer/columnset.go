@@ -96,7 +96,7 @@ type columnValues struct {
 	width int
 	// slots is the number of vectors, such as 2 for a gradient and the diagonal of a Hessian.
 	slots int
-	// values has slots × members × width elements, in memory from a sizedPool.
+	// values has slots × members × width elements, in memory from a buffer.SizedPool.
 	values []float32
 }
 
@@ -108,7 +108,7 @@ func (v *columnValues) slot(s int) []float32 {
 
 // add adds other values, which may be for other columns. A column that one side lacks counts as 0 there, so the result
 // has the bits that dense vectors would give. Memory comes from the pool, and what is no longer needed goes back to it.
-func (v *columnValues) add(other *columnValues, pool *sizedPool[float32]) {
+func (v *columnValues) add(other *columnValues, pool *buffer.SizedPool[float32]) {
 	defer pool.Put(other.values)
 	if slices.Equal(v.set, other.set) {
 		addFloats(v.values, other.values)

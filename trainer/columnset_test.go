@@ -4,10 +4,12 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"parley/internal/linalg/buffer"
 )
 
 // randomValues returns values for a random subset of n columns, and the same as a dense slot-major vector.
-func randomValues(g *rand.Rand, n, width, slots int, pool *sizedPool[float32]) (*columnValues, []float32) {
+func randomValues(g *rand.Rand, n, width, slots int, pool *buffer.SizedPool[float32]) (*columnValues, []float32) {
 	density := []float64{0, 0.01, 0.5, 1}[g.IntN(4)]
 	var positions []uint32
 	for at := range uint32(n) {
@@ -32,7 +34,7 @@ func randomValues(g *rand.Rand, n, width, slots int, pool *sizedPool[float32]) (
 
 // Sums of sparse values have the bits of dense sums, and exactly the columns of their terms.
 func TestColumnValuesAddAsDenseVectors(t *testing.T) {
-	var pool sizedPool[float32]
+	var pool buffer.SizedPool[float32]
 	for seed := range uint64(200) {
 		g := rand.New(rand.NewPCG(seed, 1))
 		n, width, slots := []int{1, 64, 2049, 40_000}[g.IntN(4)], 1+g.IntN(2)*g.IntN(9), 1+g.IntN(3)

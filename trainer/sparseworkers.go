@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -43,9 +44,9 @@ type SparseWorkers struct {
 	// none is the empty partition, for the rounds that relay.
 	none *ColumnPartition
 	// sums has the memory in which passes sum. Its buffers are all zeros.
-	sums sizedPool[float64]
+	sums buffer.SizedPool[float64]
 	// floats has the memory for a worker's pulled values and for its rounded sums.
-	floats sizedPool[float32]
+	floats buffer.SizedPool[float32]
 	// parts has the memory of the pushes.
 	parts BufferPool[float32]
 	// pushed has the keys that each team has pushed last, which the next pass mostly pushes again. Only the driver's
