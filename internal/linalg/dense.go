@@ -27,6 +27,16 @@ func Scale(x []float32, by float32) {
 	}
 }
 
+// IsZero reports whether all elements of x equal 0, as -0 does too.
+func IsZero[T float32 | float64](x []T) bool {
+	for _, v := range x {
+		if v != 0 {
+			return false
+		}
+	}
+	return true
+}
+
 // Finite reports whether x holds neither NaN nor an infinity.
 func Finite(x []float32) bool {
 	const exponent = 0x7f800000

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/predict"
 )
@@ -68,7 +69,7 @@ type queryGroup struct {
 func (g *queryGroup) add(ctx context.Context, vectors []float64) error {
 	for v := range slices.Chunk(vectors, g.corpus.Model.Dim) {
 		g.seen++
-		if !slices.ContainsFunc(v, func(x float64) bool { return x != 0 }) {
+		if linalg.IsZero(v) {
 			g.empty, g.firstEmpty = g.empty+1, cmp.Or(g.firstEmpty, g.seen)
 			continue
 		}

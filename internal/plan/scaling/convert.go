@@ -219,7 +219,7 @@ func (c *Conversion) rescale(first uint32, keys []float32) {
 // to, or nil.
 func (c *Conversion) column(keys []float32, values []float64, scale float64, own *columnConstant) {
 	s := &c.shape
-	if own == nil && !slices.ContainsFunc(keys, func(x float32) bool { return x != 0 }) {
+	if own == nil && linalg.IsZero(keys) {
 		return
 	}
 	for j, x := range keys {

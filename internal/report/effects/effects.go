@@ -13,6 +13,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/drift"
 	"parley/internal/feature"
+	"parley/internal/linalg"
 	"parley/internal/numeric/basis"
 	"parley/internal/param"
 	"parley/internal/report/explain"
@@ -97,7 +98,7 @@ func (m *Model) unhash(t *feature.Transform) {
 	hashed := m.keys
 	weights := func(column uint32) []float32 { return hashed[int(column)*m.outputs:][:m.outputs] }
 	plain, columns := t.Unhashed(m.drift.Categories(), func(column uint32) bool {
-		return slices.ContainsFunc(weights(column), func(w float32) bool { return w != 0 })
+		return !linalg.IsZero(weights(column))
 	})
 	m.spans, m.keys = plain.Layout().Spans(), nil
 	m.names = artifact.NamesIn(artifact.Vocabulary(plain.Layout().Names()))

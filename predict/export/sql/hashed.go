@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/feature"
+	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/report/explain"
 )
@@ -33,7 +34,7 @@ func (q *query) unhash(m *artifact.Model, t *feature.Transform) (*feature.Transf
 	h := &hashedWeights{weights: make([][]float32, len(l.Bias)), known: baseline.Categories()}
 	var stored []uint32
 	err = l.EachStored(func(column int64, weights []float32) error {
-		if slices.ContainsFunc(weights, func(w float32) bool { return w != 0 }) {
+		if !linalg.IsZero(weights) {
 			stored = append(stored, uint32(column))
 			h.columns = append(h.columns, entry{strconv.FormatInt(column, 10), len(stored)})
 			for k, w := range weights {
