@@ -24,12 +24,19 @@ import (
 	"parley/internal/plan"
 )
 
+// mayMigrate reports whether the job is of an earlier release, and looks for its checkpoints. A job that publishes
+// starts over instead.
+func (t *trainingWorkflow) mayMigrate() bool {
+	b := t.checkpoints
+	return t.submitted.Run.Rules != job.RunRules && b.offReason == "" && b.searchesCheckpoints() && !t.job.Publishes()
+}
+
 // migrate resumes a job from checkpoints that were written under earlier training rules (job.RunRules), and reports
 // whether it found any. This release may choose other settings for the same job, so the plan hash does not match those
 // checkpoints. The job continues with the settings stored in the checkpoint, but with this release's arithmetic
 // (docs/adr/0050-one-implementation.md).
 func (t *trainingWorkflow) migrate(found []FoundCheckpoint) bool {
-	if t.submitted.Run.Rules == job.RunRules {
+	if !t.mayMigrate() {
 		return false
 	}
 	for _, last := range slices.Backward(found) {
@@ -82,6 +89,7 @@ func (t *trainingWorkflow) keepState(earlier *plan.Plan, last FoundCheckpoint, f
 	// explanations of today's automatic choices are dropped.
 	if t.data.plan.Hash() != earlier.For(earlier.Job.Renewed()).Hash() {
 		t.planner.chosen = nil // they would explain settings that the job does not have
+		t.planner.unlogged = nil
 	}
 	t.job = earlier.Job
 	t.data.plan = earlier

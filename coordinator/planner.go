@@ -76,6 +76,8 @@ type planner struct {
 	workers *workerSet
 	// chosen has the settings that were chosen automatically, because the job left them unset.
 	chosen []choice.Decision
+	// unlogged has the events of those settings, from planFor until logSettings.
+	unlogged []Event
 	// autoRanges says that run.ranges was left unset, so it follows the number of servers.
 	autoRanges bool
 	// originalRanges is run.ranges before setRanges has changed it, or 0 if it has not.
@@ -117,7 +119,8 @@ func (x *planner) complete(p *plan.Plan) *plan.Plan {
 }
 
 // planFor validates the data, chooses the settings that the job leaves unset, and makes the plan. It logs the given
-// profile event and the decisions. It returns false if the job has failed. like is as for shape.
+// profile event and the decisions about columns, and leaves the settings to logSettings. It returns false if the job has
+// failed. like is as for shape.
 func (x *planner) planFor(train, test *plan.Manifest, like *plan.Plan, profile Event) bool {
 	made := x.shape(train, like)
 	if err := checkData(x.hooks, made, test); err != nil {
@@ -143,8 +146,14 @@ func (x *planner) planFor(train, test *plan.Manifest, like *plan.Plan, profile E
 			x.remark("%s", set.Absurd())
 		}
 	}
-	x.emit(buffer.Map(x.chosen, settingEvent)...)
+	x.unlogged = buffer.Map(x.chosen, settingEvent)
 	return true
+}
+
+// logSettings logs the settings that planFor has chosen, unless that has been done.
+func (x *planner) logSettings() {
+	x.emit(x.unlogged...)
+	x.unlogged = nil
 }
 
 // setRanges changes run.ranges, while no range exists.

@@ -160,6 +160,7 @@ func (s *streamWorkflow) prepare(from *member, head *plan.Manifest) {
 	if !s.planner.planFor(head, nil, nil, profile) {
 		return
 	}
+	s.planner.logSettings()
 	// This creates the coordinator's view of the ranges and the workers.
 	s.planner.partition(s.workers.minTerm)
 	s.enter(Preparing)

@@ -250,9 +250,14 @@ func (t *trainingWorkflow) manifests() (train, test *plan.Manifest) {
 // prepare plans the job over its final manifests, and enters Preparing. like is nil, or a plan over train whose counts
 // of rows can be reused.
 func (t *trainingWorkflow) prepare(train, test *plan.Manifest, like *plan.Plan) {
-	// Both calls fail the job if they return false. The requirements are those of run.publish, and must name something
-	// that will be measured.
-	if t.planner.planFor(train, test, like, profileEvent(t.scan.scanner, train, test)) && t.checkRequirements() {
+	if !t.planner.planFor(train, test, like, profileEvent(t.scan.scanner, train, test)) { // it has failed the job
+		return
+	}
+	if !t.mayMigrate() { // otherwise the checkpoints first have to show whether the job gets these settings
+		t.planner.logSettings()
+	}
+	// The requirements are those of run.publish. The job fails unless they name something that will be measured.
+	if t.checkRequirements() {
 		t.emit(t.openSearch(nil)...)
 		// For a job with a search, openSearch has done this already.
 		if t.trials.initialPlan == nil { // initialPlan is the plan that a search starts from
@@ -283,6 +288,9 @@ func (t *trainingWorkflow) probed(from *member, p ProbeStorageResponse) {
 		b.probeWritten = true
 		if b.searchesCheckpoints() {
 			t.chooseCheckpoints(p)
+		}
+		if t.phase == Preparing {
+			t.planner.logSettings()
 		}
 	// The error is fatal if the job depends on earlier checkpoints: it is to resume, or has been taken over from
 	// another coordinator. A job that publishes always looks for checkpoints, so resume does not say that it needs one.

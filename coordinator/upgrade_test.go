@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/param"
 )
@@ -69,5 +70,32 @@ func TestTakeoverFromOtherRules(t *testing.T) {
 	f.done()
 	if !slices.ContainsFunc(f.sent, func(o Order) bool { return o.Probe != nil && o.Probe.Find }) {
 		t.Error("the job has not looked for checkpoints")
+	}
+}
+
+// TestMigrationLogsOnlySettingsThatApply: a resumed job of an earlier release logs today's choices only if it finds no
+// checkpoint with other ones.
+func TestMigrationLogsOnlySettingsThatApply(t *testing.T) {
+	resume := func(found ...FoundCheckpoint) (f *fixture, logsSettings bool) {
+		j := parse(t)
+		j.Run.Rules = job.RunRules - 1
+		f = newFixture(t, j, manifest(200, 1, 2))
+		f.Resume()
+		f.found = found
+		f.join("n", true, true)
+		f.run(Training)
+		return f, slices.ContainsFunc(f.events, func(e Event) bool { return e.Code == artifact.CodeSetting })
+	}
+	f, logsSettings := resume()
+	if !logsSettings {
+		t.Fatalf("without a checkpoint, the events are %v", f.kinds())
+	}
+	earlier := *f.Job()
+	earlier.Run.Rules = job.RunRules - 1
+	earlier.Model.L2 = 0.125
+	f, logsSettings = resume(FoundCheckpoint{Checkpoint: Checkpoint{Dir: "1-job", Version: 1}, Spec: earlier.Canonical(),
+		PlanHash: f.Plan().For(&earlier).Hash(), DataHash: f.Manifest().SHA256})
+	if logsSettings || f.Job().Model.L2 != earlier.Model.L2 {
+		t.Errorf("the job has model.l2 %v, after the events %+v", f.Job().Model.L2, f.events)
 	}
 }
