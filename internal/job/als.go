@@ -12,7 +12,7 @@ type ALSOptions struct {
 	Confidence string `json:"confidence,omitempty" jsonschema:"enum=linear,enum=log,enum=binary" jsonschema_description:"Confidence of a user and an item whose events have the summed weight w, for als: linear is 1 + alpha·w, log is 1 + alpha·ln(1 + w), and binary is 1 + alpha. By default linear if alpha is set, and otherwise chosen from the data."`
 }
 
-// alsTolerance is the default of model.tolerance for als: the share by which a pass must lower the objective.
+// alsTolerance is the default of model.tolerance for als: the share of the objective that the last pass may gain.
 const alsTolerance = 0.001
 
 // applyDefaults accepts run.epochs as a synonym of model.passes. If the job sets either, model.tolerance gets no

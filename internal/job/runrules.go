@@ -42,9 +42,10 @@ func (j *Job) SparseCounts() bool {
 
 // MayHaveShortState reports whether the job's checkpoints may lack the parts of a range's state that were added later.
 // That is so for all of release 0.2.1 and earlier, for those of nmf from before it extrapolated, and for those of
-// additive models up to release 0.6.0.
+// additive models and als up to release 0.6.0.
 func (j *Job) MayHaveShortState() bool {
-	return j.Run.Rules < 3 || j.Run.Rules < 14 && j.Method().Name == "hals" || j.Run.Rules < 15 && j.Method().HasTerms
+	return j.Run.Rules < 3 || j.Run.Rules < 14 && j.Method().Name == "hals" || j.Run.Rules < 15 && j.Method().HasTerms ||
+		j.Run.Rules < 16 && j.Method().Name == "als"
 }
 
 // HasRoughTopics reports whether the job's saved nmf model finds a row's topic weights by coordinate descent alone.

@@ -28,6 +28,7 @@ func (x *Index) Evaluate(into *metric.Ranking, cases []Case) {
 		}
 	}
 	into.Items = int64(x.items)
+	into.UnusedItems = int64(x.unused)
 	into.Users += int64(len(queries))
 	for i, best := range x.Top(queries, metric.Cutoff) {
 		own := into.Model.Add(itemsOf(best), relevant[i])

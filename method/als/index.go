@@ -3,6 +3,7 @@ package als
 import (
 	"slices"
 
+	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/topk"
 )
@@ -14,9 +15,7 @@ type Query struct {
 }
 
 // IsCold reports whether the user is a cold start, with an empty or zero vector. Such a query gets the popular items.
-func (q *Query) IsCold() bool {
-	return !slices.ContainsFunc(q.Vector, func(x float32) bool { return x != 0 })
-}
+func (q *Query) IsCold() bool { return linalg.IsZero(q.Vector) }
 
 func contains(ascending []uint32, item uint32) bool {
 	_, found := slices.BinarySearch(ascending, item)
@@ -29,6 +28,7 @@ type Scored = topk.Scored
 // Index finds the items with the highest scores for a user, exactly, and the most popular ones for a cold start.
 type Index struct {
 	items   int // the number of items in the model, including those that are not candidates
+	unused  int // how many of them have the popularity 0
 	factors *topk.Index
 	popular []Scored // the candidates, by descending popularity
 }
@@ -56,6 +56,11 @@ type IndexBuilder struct {
 func (b *IndexBuilder) Add(first uint32, popularity []float32, candidates []uint32, vector func(item uint32) []float32) {
 	x := &b.index
 	x.items += len(popularity)
+	for _, users := range popularity {
+		if users == 0 {
+			x.unused++
+		}
+	}
 	if candidates == nil {
 		candidates = buffer.Sequence[uint32](len(popularity))
 	}

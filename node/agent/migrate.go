@@ -26,7 +26,7 @@ func migrateSnapshot(s *ps.Snapshot, j *job.Job, spec ps.Spec, version param.Ver
 
 // completeState adds the state that later releases have introduced. That comes at the end of a range's slots and
 // memory, and starts at 0. It covers the momentum for many workers, the clock of lazy L2, the Hessian, the prior and the
-// extrapolation of nmf, and the column sums of an additive model, which the next pass measures.
+// extrapolation of nmf, the last gain of als, and the column sums of an additive model, which the next pass measures.
 func completeState(s *ps.Snapshot, spec ps.Spec, additive bool) {
 	pad := func(x []float32, n int) []float32 { return append(x, make([]float32, max(0, n-len(x)))...) }
 	keys := spec.Span.Len()

@@ -20,6 +20,8 @@ type Ranking struct {
 	Model, Popular RankingSums
 	// SquaredGains is the sum over the users of the squared difference between the NDCG of the model and of popularity.
 	SquaredGains float64
+	// UnusedItems counts those of Items with which no user has a training event.
+	UnusedItems int64 `json:",omitempty"`
 }
 
 // RankingSums are the sums over the users for one way of recommending.
@@ -71,6 +73,7 @@ func (s *RankingSums) merge(o *RankingSums) {
 func (r *Ranking) Merge(o *Ranking) {
 	r.Users += o.Users
 	r.Items = max(r.Items, o.Items)
+	r.UnusedItems = max(r.UnusedItems, o.UnusedItems)
 	r.SquaredGains += o.SquaredGains
 	r.Model.merge(&o.Model)
 	r.Popular.merge(&o.Popular)

@@ -12,7 +12,7 @@
 //
 // users.go solves the users, items.go improves the items, and gram.go sums their Gram matrix. workers.go is the
 // trainer's side of a round, state.go the range's side, and format.go the precision of what they exchange. search.go has
-// the hyperparameter search, and tuning.go divides its trials among the trainers.
+// the hyperparameter search, and tuning.go divides its trials among the trainers. poorl2.go checks a job's own l2.
 package alstrain
 
 import (
@@ -32,7 +32,7 @@ const roundsPerEpoch = 3
 type settings struct {
 	als.Objective
 	Rank, Epochs int
-	Tolerance    float64 // training ends when an epoch lowers the loss by at most this fraction; 0 for never
+	Tolerance    float64 // an epoch that is expected to lower the loss by at most this fraction is the last; 0 for none
 	Seed         uint64
 }
 

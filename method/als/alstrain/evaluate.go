@@ -146,14 +146,6 @@ func (e *evaluation) evaluate(ctx context.Context, h *trainer.Host, g *group) (m
 	return summaries, x, cmp.Or(err, context.Cause(ctx))
 }
 
-// finishUsers solves a group's users, converts them from the whitened basis to that of the saved model, and returns
-// their loss.
-func (y *whitenedItems) finishUsers(g *group, tolerance float64) float64 {
-	loss := y.solveUsers(g, tolerance).loss
-	transform(g.vectors, g.vectors, y.basis.transposed())
-	return loss
-}
-
 // trainOnHeld merges a group's held-out events into its training events.
 func (e *evaluation) trainOnHeld(g *group) error {
 	all, err := newHistory(e.config, len(g.train.items)+len(g.held.items))

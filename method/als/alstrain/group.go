@@ -164,7 +164,7 @@ func (c *chunking) sumProducts(dst func(item uint32) []float32, team []*group, s
 			}
 			own := row(*p, len(items), width)
 			t.pulled.decode(own, row(pulled, set.row(item), t.pulled.words()))
-			if t.target == 0 && isZero(own) {
+			if t.target == 0 && linalg.IsZero(own) {
 				clear(dst(item)) // the item has settled
 				continue
 			}

@@ -138,16 +138,8 @@ func (Hooks) WorkerModel(p *plan.Plan) trainer.WorkerModel {
 	return &cache{settings: settingsOf(p.Job), groups: map[param.Worker]*group{}}
 }
 
-// The positions in the result of Measure.
-const (
-	// measuredNorm is the sum of the squared norms of the item vectors. Balancing gives the user vectors the same sum,
-	// so by the Cauchy-Schwarz inequality it bounds every score.
-	measuredNorm = iota
-	// measuredUnlearned counts the items whose vector is 0, as it is for those without training events.
-	measuredUnlearned
-)
-
-// Measure returns the figures of the saved item vectors that Warnings needs.
+// Measure returns one figure for Warnings: the sum of the squared norms of the item vectors. Balancing gives the user
+// vectors the same sum, so by the Cauchy-Schwarz inequality it bounds every score.
 func (Hooks) Measure(m *artifact.Model) (measured []float64, text []byte, err error) {
 	const pieceItems = 1024
 	file, err := m.Params()
@@ -155,27 +147,29 @@ func (Hooks) Measure(m *artifact.Model) (measured []float64, text []byte, err er
 		return nil, nil, err
 	}
 	defer file.Close() // the error does not matter, since the file was only read
-	rank := m.Sizes().Factors
-	piece := make([]float32, pieceItems*rank)
-	measured = []float64{measuredNorm: 0, measuredUnlearned: 0}
+	piece := make([]float32, pieceItems*m.Sizes().Factors)
+	squares := 0.0
 	for at, n := int64(0), m.Tensors[0].Elements(); at < n; at += int64(len(piece)) {
 		piece = piece[:min(int64(len(piece)), n-at)]
 		if err := file.ReadFloat32(piece, m.Tensors[0].Name, at); err != nil {
 			return nil, nil, err
 		}
-		for vector := range slices.Chunk(piece, rank) {
-			squares := linalg.SumSquares(vector)
-			measured[measuredNorm] += squares
-			if squares == 0 {
-				measured[measuredUnlearned]++
-			}
-		}
+		squares += linalg.SumSquares(piece)
 	}
-	return measured, nil, nil
+	return []float64{squares}, nil, nil
+}
+
+// unlearnedItems returns the number of items without training events, if the saved model was trained without a holdout's.
+func unlearnedItems(r *selfcheck.Result) int64 {
+	held := r.Summaries[plan.SetHoldout]
+	if r.Plan.HeldOut == 0 || held == nil || held.Ranking == nil { // the second fit of data.refit has the first one's summary
+		return 0
+	}
+	return held.Ranking.UnusedItems
 }
 
 // unlearnedWarning warns of items that the saved model lacks because their events were held out.
-func unlearnedWarning(p *plan.Plan, items int) param.Warning {
+func unlearnedWarning(p *plan.Plan, items int64) param.Warning {
 	advice := "set data.refit=true, which trains the saved model on all events"
 	if p.Job.Data.Refit {
 		advice = "give the job the time for its fit on all events (data.refit), which was skipped"
@@ -184,7 +178,7 @@ func unlearnedWarning(p *plan.Plan, items int) param.Warning {
 		"since the vectors do not learn from the events of data.holdout: %s", items, p.Train.Columns, advice)
 }
 
-// minNorm is the measuredNorm below which the vectors count as shrunk to 0. Fitting even a single event takes a
+// minNorm is the result of Measure below which the vectors count as shrunk to 0. Fitting even a single event takes a
 // score of 1, and so a squared norm of 1.
 const minNorm = 0.5
 
@@ -196,9 +190,9 @@ const mostRise = 1.02
 // rounding errors can stall the training, which then seems to have converged.
 const exactConfidence = 1 << 24
 
-// Warnings warns if training has not converged, if all or some vectors are 0, or if the model is no better than
-// recommending the most popular items. It compares the two on the test or holdout set, or else on the validation events
-// of the search.
+// Warnings warns if training has not converged, if all or some vectors are 0, if the job's own model.l2 is a poor one, or
+// if the model is no better than recommending the most popular items. It compares the two on the test or holdout set, or
+// else on the validation events of the search.
 func (Hooks) Warnings(r *selfcheck.Result) (all []param.Warning) {
 	if j := r.Plan.Job; r.Fixed && j.Model.Tolerance > 0 {
 		all = append(all, param.Warningf("not_converged", "als has used all of its %d passes, and may not have reached model.tolerance %v: "+
@@ -210,13 +204,16 @@ func (Hooks) Warnings(r *selfcheck.Result) (all []param.Warning) {
 		all = append(all, param.Warningf("not_converged", "a user and an item have the confidence %.3g, and above %.3g rounding errors can end "+
 			"the training short of its optimum: set model.confidence to log, or lower model.alpha", train.Largest, float64(exactConfidence)))
 	}
-	if len(r.Measured) > 0 && r.Measured[measuredNorm] < minNorm {
+	if len(r.Measured) > 0 && r.Measured[0] < minNorm {
 		all = append(all, param.Warningf("vectors_near_zero", "model.l2 %g has shrunk all vectors nearly to 0, so the recommendations "+
 			"are not personalized: lower model.l2, or train on more events", r.Plan.Job.Model.L2))
-	} else if len(r.Measured) > measuredUnlearned && r.Measured[measuredUnlearned] > 0 && r.Plan.HeldOut > 0 {
-		all = append(all, unlearnedWarning(r.Plan, int(r.Measured[measuredUnlearned])))
+	} else if items := unlearnedItems(r); items > 0 {
+		all = append(all, unlearnedWarning(r.Plan, items))
 	}
 	found := outcomeOf(r.Plan.Train)
+	if found.Better != nil {
+		all = append(all, found.poorL2Warning(r.Plan.Job.Model.L2))
+	}
 	set, metrics, gainError := plan.SetValidation, found.Metrics, found.GainError
 	if found.Cases < leastCases {
 		metrics = nil

@@ -2,7 +2,6 @@ package alstrain
 
 import (
 	"math"
-	"slices"
 
 	"parley/internal/linalg"
 	"parley/internal/linalg/parallel"
@@ -55,6 +54,25 @@ type progress struct {
 
 func (p *progress) fields() record.Fields { return record.Fields{&p.done, []float64(p.userBasis)} }
 
+// sentProgress is the progress as trainers pull it. Its userBasis is in float32, to which transform rounds it anyway.
+type sentProgress struct {
+	done      bool
+	userBasis []float32
+}
+
+func (p *progress) sent() *sentProgress { return &sentProgress{p.done, linalg.Singles(p.userBasis)} }
+
+func (p *sentProgress) fields() record.Fields { return record.Fields{&p.done, p.userBasis} }
+
+// fieldsAt returns the first fields, which a pull has after so many rounds of an epoch. The first round has no use for
+// the userBasis, which is still that of the epoch before.
+func (p *sentProgress) fieldsAt(step int) record.Fields {
+	if step == 0 {
+		return p.fields()[:1]
+	}
+	return p.fields()
+}
+
 // epochStart has a range's item vectors as they were at the start of an epoch. A trainer that takes over a worker in
 // the middle of the epoch fetches them as the range's Result, and solves the same users from them.
 type epochStart struct {
@@ -73,6 +91,7 @@ type itemSolver struct {
 	step  int     // the number of completed rounds in this epoch
 	last  bool    // whether this is the last epoch
 	loss  float64 // the loss at the start of this epoch
+	gain  float64 // by how much the epoch before has lowered the loss; 0 if that is unknown
 	// These are the state of conjugate gradients, with one row per item. During an epoch, vectors are in the basis that
 	// matches userBasis, so that scores stay the same. Multiplying by modelBasis converts them back at its end.
 	vectors, residuals, directions []float32
@@ -107,17 +126,16 @@ func (s *itemSolver) Weights() []float32 { return restride(s.vectors, s.width(),
 
 func (s *itemSolver) Memory() record.Fields {
 	return record.Fields{s.progress.fields(), s.start.fields(), &s.step, &s.last, &s.loss,
-		s.vectors, s.residuals, s.directions, []float64(s.modelBasis), s.anchors}
+		s.vectors, s.residuals, s.directions, []float64(s.modelBasis), s.anchors, &s.gain}
 }
 
-// Attachment returns the rows that the round's products begin with, and then the progress. Its userBasis is in
-// float32, to which transform rounds it anyway.
+// Attachment returns the rows that the round's products begin with, and then the sentProgress.
 func (s *itemSolver) Attachment() [][]float32 {
 	rows := s.directions
 	if s.step == 0 {
 		rows = s.vectors
 	}
-	return [][]float32{rows, record.Fields{&s.done, linalg.Singles(s.userBasis)}.Append(nil)}
+	return [][]float32{rows, s.sent().fields().Append(nil)}
 }
 
 // Sums returns the layout of a round's pushes: one vector per item, and in an epoch's first round the sums. In the
@@ -141,10 +159,34 @@ func (s *itemSolver) Step(_ param.Round, floats []float32) {
 	}
 	s.step++
 	if s.step == roundsPerEpoch {
-		transform(s.vectors, s.vectors, s.modelBasis)
-		s.eachBlock(func(lo, hi int) { flush(s.vectors[lo:hi]) })
-		s.step, s.done = 0, s.last
+		s.endEpoch()
 	}
+}
+
+// endEpoch converts the vectors to the basis of the model.
+func (s *itemSolver) endEpoch() {
+	transform(s.vectors, s.vectors, s.modelBasis)
+	s.eachBlock(func(lo, hi int) { flush(s.vectors[lo:hi]) })
+	// The optimum of an item without users is 0, which steps along rounded directions only come near. A search for
+	// similar items compares directions, and would take what is left for one.
+	for item, users := range s.start.popularity {
+		if users == 0 {
+			clear(row(s.vectors, item, s.width()))
+		}
+	}
+	s.step, s.done = 0, s.last
+}
+
+// expectedGain returns by how much this epoch is likely to lower the loss, given the gains of the two before it. Gains
+// shrink by a roughly constant factor.
+func expectedGain(earlier, latest float64) float64 {
+	// A gain that has shrunk by more than this factor is more likely an epoch that has overshot.
+	const leastFactor = 0.125
+	// A loss that has clearly risen is no sign of convergence, but of users that were solved too roughly.
+	if latest <= 0 || latest >= earlier {
+		return math.Abs(latest)
+	}
+	return latest * max(leastFactor, latest/earlier)
 }
 
 // eachBlock calls part in parallel, with the bounds of each block of rows in the solver's matrices.
@@ -157,9 +199,11 @@ func (s *itemSolver) eachBlock(part func(lo, hi int)) {
 // the identity in that basis.
 func (s *itemSolver) beginEpoch(gradients []float32) {
 	s.start.epoch++
-	// A loss that has clearly risen is no sign of convergence, but of users that were solved too roughly.
-	converged := s.Tolerance > 0 && s.start.epoch > 2 && math.Abs(s.loss-s.sums.loss) <= s.Tolerance*s.sums.loss
-	s.last, s.loss = converged || s.start.epoch == s.Epochs-1, s.sums.loss
+	gain := s.loss - s.sums.loss
+	converges := s.Tolerance > 0 && s.start.epoch > 2 && expectedGain(s.gain, gain) <= s.Tolerance*s.sums.loss
+	s.last = converges || s.start.epoch == s.Epochs-1
+	s.loss = s.sums.loss
+	s.gain = gain
 	s.eachBlock(func(lo, hi int) { copy(s.start.vectors[lo:hi], s.vectors[lo:hi]) })
 
 	_, whitening := s.sums.items.factor(s.L2)
@@ -173,25 +217,11 @@ func (s *itemSolver) beginEpoch(gradients []float32) {
 	transform(s.vectors, s.start.vectors, balancing.times(r.transposed()))
 
 	transform(s.residuals, gradients[:len(s.residuals)], s.userBasis)
-	width := s.width()
 	s.eachBlock(func(lo, hi int) {
-		// The optimum of an item without events is exactly 0, by which the saved model tells that it was not learned.
-		// Steps along rounded directions would only come near that. A fit in memory does not count users, so the
-		// gradient has to agree.
-		for i := lo / width; i < hi/width; i++ {
-			if s.start.popularity[i] == 0 && isZero(row(gradients, i, width)) {
-				clear(row(s.vectors, i, width))
-			}
-		}
 		linalg.AddTo(s.residuals[lo:hi], s.vectors[lo:hi])
 		linalg.Scale(s.residuals[lo:hi], -1)
 		copy(s.directions[lo:hi], s.residuals[lo:hi])
 	})
-}
-
-// isZero reports whether all elements of a vector are 0.
-func isZero(vector []float32) bool {
-	return !slices.ContainsFunc(vector, func(x float32) bool { return x != 0 })
 }
 
 // descend takes one conjugate gradient step for each item. products has the part of each item's Hessian-direction

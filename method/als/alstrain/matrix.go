@@ -182,8 +182,12 @@ func (a square) mirror() square {
 	return a
 }
 
-// restride returns a copy of vectors in which each has the length to instead of from, truncated or padded with zeros.
+// restride returns vectors in which each has the length to instead of from, truncated or padded with zeros. The result is
+// a copy only if the two differ.
 func restride(vectors []float32, from, to int) []float32 {
+	if from == to {
+		return vectors
+	}
 	result := make([]float32, len(vectors)/from*to)
 	parallel.Spans(len(vectors)/from, blockRows, len(vectors), func(lo, hi int) {
 		for i := lo; i < hi; i++ {

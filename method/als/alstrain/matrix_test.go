@@ -21,7 +21,7 @@ func TestWhiteningEqualsWholeProducts(t *testing.T) {
 		}
 		o := settings{Rank: rank}
 		o.L2 = 3
-		vectors := restride(factors, rank, o.width())
+		vectors := restride(slices.Clone(factors), rank, o.width())
 		y := whiten(o, o.subtreeGram(vectors).mirror(), nil, vectors, vectors)
 
 		gram, want := make([]float32, rank*rank), make([]float32, n*rank)
@@ -30,7 +30,7 @@ func TestWhiteningEqualsWholeProducts(t *testing.T) {
 			t.Errorf("rank %d: the Gram matrix differs", rank)
 		}
 		for _, basis := range []square{y.basis, y.basis.transposed()} {
-			got := restride(factors, rank, o.width())
+			got := restride(slices.Clone(factors), rank, o.width())
 			transform(got, got, basis)
 			gemm.Float32(gemm.AsIs, gemm.AsIs, n, rank, rank, factors, rank, linalg.Singles(basis), rank, want, rank)
 			if !slices.Equal(buffer.View[uint32](got), buffer.View[uint32](restride(want, rank, o.width()))) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"runtime"
 	"slices"
+	"sort"
 
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
@@ -20,6 +21,9 @@ const (
 	thinPairs        = 1 << 18 // the target number of pairs in a thinned sample, with the same margin
 	sampleLeastUsers = 2000
 	sampleItems      = 1 << 14 // only this many of the most popular items, which get nearly all recommendations
+	// A thinned sample keeps only the items that have about thinLeastEvents events in it, or more. The others are hardly
+	// ever recommended, but at a high rank an item takes as long as dozens of events.
+	thinLeastEvents = 10
 	// Validation folds are added until they have enoughCases users or enoughPairs training pairs in total.
 	enoughCases, enoughPairs = 8000, 200_000
 )
@@ -78,7 +82,12 @@ func (s *sample) thinned() *sample {
 	for u := 0; u < g.users(); u += stride {
 		users = append(users, u)
 	}
-	return &sample{s.config, s.every * stride, s.events, []*group{g.ofUsers(users)}}
+	kept := sort.Search(len(s.events), func(item int) bool { return s.events[item] < int64(stride)*thinLeastEvents })
+	same := buffer.Sequence[int32](len(s.events))
+	isKept := func(_ int, item uint32) bool { return int(item) < kept }
+	g = g.ofUsers(users)
+	fold := &group{train: g.train.subset(same, isKept), held: g.held.subset(same, isKept)}
+	return &sample{s.config, s.every * stride, s.events[:kept], []*group{fold}}
 }
 
 // ofUsers returns a fold with copies of the pairs of some users.
@@ -124,11 +133,12 @@ func (s *sample) validate(ctx context.Context, o settings) (*metric.Ranking, err
 		var index *als.Index
 		var indexing panics.WaitGroup // indexing runs on one core, so the others solve the users meanwhile
 		weights := items.Weights()
-		indexing.Go(func() { index = als.NewIndex(weights, o.Rank, g.popularity(everyItem(len(s.events))), nil) })
+		indexing.Go(func() { index = als.NewIndex(weights, o.Rank, items.start.popularity, nil) })
 		judged := fold.validationUsers()
 		err := judged.prepare(s.config, o, chunks)
 		if err == nil {
-			items.whitened(items.vectors).finishUsers(judged, trainingTolerance/10)
+			spare := items.residuals // the fit has ended, whereas the index still reads the vectors
+			items.whitened(spare).finishUsers(judged, trainingTolerance/10)
 		}
 		indexing.Wait()
 		if err != nil {
@@ -171,13 +181,14 @@ func fit(ctx context.Context, o settings, g *group, chunks *chunking) *itemSolve
 	items := newItemSolver(o, 0, len(chunks.places))
 	pulled, pushed := make([]float32, len(items.vectors)), make([]float32, len(items.vectors))
 	all, dst := everyItem(len(chunks.places)), func(item uint32) []float32 { return row(pushed, int(item), o.width()) }
+	items.start.popularity = g.popularity(all)
 	for round := param.Round(0); !items.done && ctx.Err() == nil; round++ {
 		if items.step == 1 {
 			transform(g.vectors, g.vectors, items.userBasis)
 		}
 		rows := items.directions
 		if items.step == 0 {
-			items.sums = items.whitened(pulled).solveUsers(g, trainingTolerance)
+			items.sums = items.whitened(pulled).trainUsers(g)
 			rows = pulled
 		}
 		chunks.sumProducts(dst, []*group{g}, all, rows, o.exactTask(round))

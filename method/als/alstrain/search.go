@@ -65,6 +65,8 @@ type outcome struct {
 	GainError    float64 // the standard error of the model's NDCG gain over popularity
 	// Reused is the earlier search that has found the settings, if the job has run none.
 	Reused *job.Searched `json:",omitempty"`
+	// Better is nil unless the job's own l2 has done clearly worse than the usual one: see search.tryUsualL2.
+	Better *betterL2 `json:",omitempty"`
 }
 
 // search maximizes the NDCG of a sample by a pattern search over the settings that a job leaves out.
@@ -358,13 +360,14 @@ func (x search) choose(resultsOf trialRunner) (*outcome, error) {
 		between = x.peakAlongL2()
 		power = max(0, min(0.5, (float64(x.best.l2-before)+between)/4/doublings))
 	}
+	better := x.tryUsualL2()
 	if x.err != nil && x.err != errCut {
 		return nil, x.err
 	}
 	o := x.at(x.best)
 	best := x.trials[o]
 	o.L2 = rounded(o.L2 * linalg.Exp(float64(between*math.Ln2/4)+float64(power*linalg.Log(float64(s.every)))))
-	found := &outcome{Objective: o.Objective, Rank: o.Rank, Trials: x.count, Every: s.every}
+	found := &outcome{Objective: o.Objective, Rank: o.Rank, Trials: x.count, Every: s.every, Better: better}
 	if best != nil { // a cut may precede the first trial on a sample
 		found.Cases, found.Metrics, found.GainError = best.Users, best.Metrics(), best.GainError()
 	}

@@ -7,6 +7,7 @@ import (
 
 	"gonum.org/v1/gonum/mat"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"
 	"parley/internal/plan"
 	"parley/method/als"
@@ -167,16 +168,25 @@ func TestValidationUsers(t *testing.T) {
 	}
 }
 
+// Every user has all items, with the user's number as the weight. The last item counts as a rare one.
 func TestThinnedSample(t *testing.T) {
-	const users, each = 2 * sampleLeastUsers, 2*thinPairs/(2*sampleLeastUsers) + 1
+	const users, items = 2 * sampleLeastUsers, 2*thinPairs/(2*sampleLeastUsers) + 1
 	h := history{offsets: []uint32{0}}
 	for u := range users {
-		h.items, h.weights = append(h.items, make([]uint32, each)...), append(h.weights, slices.Repeat([]float32{float32(u)}, each)...)
+		h.items = append(h.items, buffer.Sequence[uint32](items)...)
+		h.weights = append(h.weights, slices.Repeat([]float32{float32(u)}, items)...)
 		h.offsets = append(h.offsets, uint32(len(h.items)))
 	}
-	thin := (&sample{every: 3, folds: []*group{{train: h, held: h}}}).thinned()
-	if g := thin.folds[0]; thin.every != 6 || g.users() != users/2 || g.train.weightsOf(5)[0] != 10 || g.held.weightsOf(5)[0] != 10 {
+	events := slices.Repeat([]int64{2 * thinLeastEvents}, items)
+	events[items-1]--
+	thin := (&sample{every: 3, events: events, folds: []*group{{train: h, held: h}}}).thinned()
+	g := thin.folds[0]
+	if thin.every != 6 || g.users() != users/2 || g.train.weightsOf(5)[0] != 10 || g.held.weightsOf(5)[0] != 10 {
 		t.Errorf("the sample has %d users, which are one in %d", g.users(), thin.every)
+	}
+	if want := buffer.Sequence[uint32](items - 1); len(thin.events) != items-1 ||
+		!slices.Equal(g.train.itemsOf(5), want) || !slices.Equal(g.held.itemsOf(5), want) {
+		t.Errorf("the sample has %d items, and a user has %v", len(thin.events), g.train.itemsOf(5))
 	}
 }
 

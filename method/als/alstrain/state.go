@@ -27,7 +27,7 @@ func (s *state) Bytes() int64 { return 0 }
 func (s *state) Result() []float32 { return s.items.start.fields().Append(nil) }
 
 // Pack implements ps.PackedState. A pull of items gets their rows of the attachment. A pull without any gets the
-// progress. In the first round of an epoch, the gramShare takes the place of its userBasis.
+// sentProgress, which in the first round of an epoch is followed by the gramShare.
 func (s *state) Pack(offsets []uint32, previous bool, allocate func(n int) []float32) []float32 {
 	pieces, size, step := s.Attachment(0, previous), len(s.items.vectors), s.items.step
 	if previous {
@@ -45,11 +45,8 @@ func (s *state) Pack(offsets []uint32, previous bool, allocate func(n int) []flo
 		}
 		return rows
 	}
-	progress := pieces[1]
+	progress := pieces[1][:2*s.items.sent().fieldsAt(step).Len()] // a field's float64 takes two words
 	var share []float32
-	if step == 0 {
-		progress = progress[:2] // the words of done
-	}
 	if step == 0 && !s.items.done {
 		if s.share == nil {
 			s.share = append(s.items.gramShare(s.first, pieces[0]), s.items.crossShare(s.first, pieces[0])...)

@@ -259,8 +259,24 @@ func TestToleranceEndsTheFit(t *testing.T) {
 		losses, before = append(losses, tally.Loss-before), tally.Loss
 	}
 	for epoch := 3; epoch < max(5, len(losses)); epoch++ {
-		if small := losses[epoch-1]-losses[epoch] <= 0.002*losses[epoch]; small != (epoch == len(losses)-1) {
+		expected := expectedGain(losses[epoch-2]-losses[epoch-1], losses[epoch-1]-losses[epoch])
+		if small := expected <= 0.002*losses[epoch]; small != (epoch == len(losses)-1) {
 			t.Fatalf("the fit has the losses %g", losses)
+		}
+	}
+}
+
+func TestExpectedGain(t *testing.T) {
+	for name, c := range map[string]struct{ earlier, latest, want float64 }{
+		"shrinking":    {8, 4, 2},
+		"collapsing":   {800, 8, 1},
+		"growing":      {4, 8, 8},
+		"unknown":      {0, 8, 8},
+		"after a rise": {-4, 2, 2},
+		"rising loss":  {8, -4, 4},
+	} {
+		if got := expectedGain(c.earlier, c.latest); got != c.want {
+			t.Errorf("%s: the gain is %g, want %g", name, got, c.want)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/parallel"
 )
 
 // Conjugate gradients for a user end when ‖residual‖² ≤ tolerance·‖x‖². The Hessian is at least the identity in the
@@ -33,26 +34,48 @@ func whiten(o settings, gram square, set *itemSet, dst, vectors []float32) *whit
 	return y
 }
 
-// solveUsers solves the vectors of a group's users in the whitened basis, and returns their Gram matrix and loss.
-// Worker 0 also adds the items' Gram matrix and penalty, so that those count once.
-func (y *whitenedItems) solveUsers(g *group, tolerance float64) *sums {
+// trainUsers solves the vectors of a group's users in the whitened basis, and returns their Gram matrix and loss.
+// Worker 0 also adds the items' Gram matrix, so that it counts once.
+func (y *whitenedItems) trainUsers(g *group) *sums {
 	width, losses, result := y.width(), make([]float64, g.users()/blockRows+1), newSums(y.Rank)
 	result.users = gramOf(g.users(), y.Rank, func(lo, hi int) []float32 {
-		s, loss := y.newUserSolver(tolerance), 0.0
-		var rows []uint32
-		for u := lo; u < hi; u++ {
-			from, to := g.train.offsets[u], g.train.offsets[u+1]
-			loss += s.solve(row(g.vectors, u, width), y.set.rows(&rows, g.train.items[from:to]), g.extra[from:to])
-		}
-		losses[lo/blockRows] = loss
+		losses[lo/blockRows] = y.solveUsers(g, lo, hi, trainingTolerance)
 		return g.vectors[lo*width : hi*width]
 	})
-	result.loss = linalg.Sum(losses)
+	result.loss = linalg.Sum(losses) + y.penalty(g)
 	if g.worker == 0 {
 		copy(result.items, y.gram)
-		result.loss += float64(y.L2 * y.gram.trace())
 	}
 	return result
+}
+
+// finishUsers solves the vectors of a group's users in the basis of the saved model, and returns their loss.
+func (y *whitenedItems) finishUsers(g *group, tolerance float64) float64 {
+	losses := make([]float64, g.users()/blockRows+1)
+	parallel.Spans(g.users(), blockRows, 16*len(g.vectors), func(lo, hi int) {
+		losses[lo/blockRows] = y.solveUsers(g, lo, hi, tolerance)
+	})
+	transform(g.vectors, g.vectors, y.basis.transposed())
+	return linalg.Sum(losses) + y.penalty(g)
+}
+
+// penalty returns the L2 penalty of the items for the group of worker 0, and 0 for the others, so that it counts once.
+func (y *whitenedItems) penalty(g *group) float64 {
+	if g.worker != 0 {
+		return 0
+	}
+	return float64(y.L2 * y.gram.trace())
+}
+
+// solveUsers solves the vectors of a group's users from lo up to hi in the whitened basis, and returns their loss.
+func (y *whitenedItems) solveUsers(g *group, lo, hi int, tolerance float64) (loss float64) {
+	s, width := y.newUserSolver(tolerance), y.width()
+	var rows []uint32
+	for u := lo; u < hi; u++ {
+		from, to := g.train.offsets[u], g.train.offsets[u+1]
+		loss += s.solve(row(g.vectors, u, width), y.set.rows(&rows, g.train.items[from:to]), g.extra[from:to])
+	}
+	return loss
 }
 
 // userSolver has the memory for solving one user at a time.

@@ -1,12 +1,21 @@
 package alstrain
 
 import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"strings"
 	"testing"
+
+	"gonum.org/v1/gonum/mat"
 
 	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/job"
+	"parley/internal/linalg"
 	"parley/internal/numeric/metric"
 	"parley/internal/plan"
+	"parley/internal/process/panics"
+	"parley/method/als"
 )
 
 func TestGainWithinNoiseWarns(t *testing.T) {
@@ -48,6 +57,51 @@ func TestHugeConfidenceWarns(t *testing.T) {
 		summaries, _ := c.finish()
 		if got := (Hooks{}).Warnings(&selfcheck.Result{Plan: c.workers.Plan, Summaries: summaries}); len(got) != want {
 			t.Errorf("a weight of %g has the warnings %v", weight, got)
+		}
+	}
+}
+
+// Items 16 and up have one event each, so those that are held out have no user.
+func TestItemsWithoutUsers(t *testing.T) {
+	log := newEventLog(2, 60, 16, 400)
+	log.manifest.Columns = 48
+	for i := range 32 {
+		log.events[i] = event{user: uint32(i), item: uint32(16 + i), weight: 1}
+	}
+	c := newCluster(t, parseJob(t, "rank: 4, l2: 2, alpha: 1, passes: 3", "data.holdout=0.2"), log, nil).train()
+	p, items, unused := c.workers.Plan, c.items(), 0
+	events := log.sums(p.Members(plan.SetTrain, 0, nil))
+	for item := range 48 {
+		hasUsers := mat.Sum(events.ColView(item)) > 0
+		if linalg.IsZero(items.RawRowView(item)) == hasUsers {
+			t.Errorf("item %d has the vector %g, and users: %t", item, items.RawRowView(item), hasUsers)
+		}
+		if !hasUsers {
+			unused++
+		}
+	}
+	summaries, _ := c.finish()
+	got := Hooks{}.Warnings(&selfcheck.Result{Plan: p, Summaries: summaries})
+	if len(got) == 0 || !strings.HasPrefix(got[0].Message, fmt.Sprintf("%d of 48 items have no vector", unused)) {
+		t.Errorf("%d items have no users, and the warnings are %v", unused, got)
+	}
+}
+
+// The made-up trials are best at the l2 of the search's origin.
+func TestPoorL2Warns(t *testing.T) {
+	for factor, want := range map[float64]string{0.01: "too weak", 1.5: "", 100: "too strong"} {
+		given := settings{Objective: als.Objective{Alpha: 1}}
+		usual := gridSearch(given).at(point{}).L2
+		given.L2 = factor * usual
+		found, err := gridSearch(given).choose(inTurn(func(_ *sample, o settings) (*metric.Ranking, error) {
+			miss := math.Log10(o.L2 / usual)
+			return &metric.Ranking{Users: 1000, Items: 100, Model: metric.RankingSums{NDCG: 200 / (1 + miss*miss)}}, nil
+		}))
+		check(t, err)
+		train := &plan.Manifest{Prepared: panics.Must(json.Marshal(found))}
+		got := Hooks{}.Warnings(&selfcheck.Result{Plan: &plan.Plan{Job: new(job.Job), Train: train}})
+		if (len(got) == 0) != (want == "") || len(got) > 0 && !strings.Contains(got[0].Message, want) {
+			t.Errorf("%g times the usual l2 has the warnings %v", factor, got)
 		}
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"parley/internal/net/exchange"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/storage/record"
 	"parley/trainer"
 )
 
@@ -116,18 +115,15 @@ func (w *workers) Resume(trainer.Assignment) error { return nil }
 
 // Read implements trainer.FullBatch.
 func (w *workers) Read(front *trainer.Worker) (done bool, err error) {
-	basis := make([]float32, len(w.userBasis))
-	fields := record.Fields{&w.done}
-	if w.Round%roundsPerEpoch > 0 {
-		fields = append(fields, basis)
-	}
+	sent := w.sent()
+	fields := sent.fieldsAt(int(w.Round % roundsPerEpoch))
 	shares := make([][]float32, len(w.Plan.Ranges))
 	for id := range shares {
 		if shares[id], err = fields.Cut(front.Attachment(param.RangeID(id))); err != nil {
 			return false, param.Errorf(param.Invalid, "range %d: %w", id, err)
 		}
 	}
-	w.userBasis = linalg.AppendDoubles(w.userBasis[:0], basis)
+	w.progress = progress{sent.done, linalg.Doubles(sent.userBasis)}
 	w.items = nil
 	if w.Round%roundsPerEpoch == 0 && !w.done {
 		w.gram, err = w.joinShares(w.Plan, shares)
@@ -266,7 +262,7 @@ func (w *workers) epoch() int { return int(w.Round / roundsPerEpoch) }
 
 func (w *workers) solve(items *whitenedItems, g *group) *sums {
 	g.solved, g.rotated = w.epoch()+1, false
-	return items.solveUsers(g, trainingTolerance)
+	return items.trainUsers(g)
 }
 
 // gradients solves the team's users, and returns the contribution to an epoch's first round: the events' part of the
