@@ -36,7 +36,7 @@ func (r *modelRelay) Fetch(q *parleyv1.FetchRequest, stream grpc.ServerStreaming
 	}
 	rpc.CompressReplies(stream.Context())
 	if q.GetEarly() {
-		return r.fetchEarly(param.JobID(q.GetJob()), stream)
+		return r.fetchEarly(q, stream)
 	}
 	id, number, isVersion := strings.Cut(q.GetJob(), "/"+artifact.VersionsDir+"/")
 	if isVersion {
@@ -70,7 +70,8 @@ func (r *modelRelay) Fetch(q *parleyv1.FetchRequest, stream grpc.ServerStreaming
 }
 
 // fetchEarly sends files of a running job's model: those that training does not change, or those that are being saved.
-func (r *modelRelay) fetchEarly(id param.JobID, stream grpc.ServerStreamingServer[parleyv1.FetchReply]) error {
+func (r *modelRelay) fetchEarly(q *parleyv1.FetchRequest, stream grpc.ServerStreamingServer[parleyv1.FetchReply]) error {
+	id := param.JobID(q.GetJob())
 	if r.node.coord == nil {
 		return param.Errorf(param.NotOwner, "only the coordinator has the files of job %s while it runs", id)
 	}
@@ -79,7 +80,7 @@ func (r *modelRelay) fetchEarly(id param.JobID, stream grpc.ServerStreamingServe
 		return err
 	}
 	if files == nil {
-		return r.node.agent.Models().SendGrowing(id, stream)
+		return r.node.agent.Models().SendGrowing(q, stream)
 	}
 	return agent.SendPrepared(files, stream)
 }

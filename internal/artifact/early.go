@@ -3,9 +3,11 @@ package artifact
 import (
 	"crypto/rand"
 	"crypto/sha256"
+	"errors"
 	"hash"
 	"io"
 	"maps"
+	"math"
 	"os"
 	"path/filepath"
 )
@@ -18,7 +20,8 @@ type EarlyFiles struct {
 }
 
 // Add returns e with the further files that fill creates. If e is nil, they get a new temporary directory in output,
-// which must exist. After an error, the result is e as it was. The caller must call Discard on the last result.
+// which must exist. Each file is also an io.Seeker. After an error, the result is e as it was. The caller must call Discard
+// on the last result.
 func (e *EarlyFiles) Add(output string,
 	fill func(create func(name string) (io.WriteCloser, error)) error) (*EarlyFiles, error) {
 	more := e
@@ -33,10 +36,11 @@ func (e *EarlyFiles) Add(output string,
 		}
 		sum := sha256.New()
 		file, err := createIn(more.dir, name, sum)
-		if err == nil {
-			sums[name] = sum
+		if err != nil {
+			return nil, err
 		}
-		return file, err
+		sums[name] = sum
+		return &earlyFile{receivedFile: file, sum: sum}, nil
 	})
 	if err == nil && more != nil {
 		maps.Copy(more.hashes, hexSums(sums))
@@ -49,6 +53,29 @@ func (e *EarlyFiles) Add(output string,
 		more.Discard()
 	}
 	return e, err
+}
+
+// earlyFile is a file whose pieces may arrive in any order. Once it is closed, sum is the hash of its content.
+type earlyFile struct {
+	*receivedFile
+	sum       hash.Hash
+	unordered bool // Seek was called, so sum does not follow the pieces
+}
+
+func (f *earlyFile) Seek(offset int64, whence int) (int64, error) {
+	if !f.unordered {
+		f.unordered = true
+		f.Writer = &eagerFile{file: f.file}
+	}
+	return f.file.Seek(offset, whence)
+}
+
+func (f *earlyFile) Close() (err error) {
+	if f.unordered {
+		f.sum.Reset()
+		_, err = io.Copy(f.sum, io.NewSectionReader(f.file, 0, math.MaxInt64))
+	}
+	return errors.Join(err, f.file.Close())
 }
 
 // Hashes returns the SHA-256 of each file by its name. The caller must not change the map.

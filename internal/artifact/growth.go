@@ -14,7 +14,8 @@ import (
 // of the finished model, as EarlyFiles does.
 type Growth struct {
 	mu      sync.Mutex
-	files   []*growingFile // in the order in which they are written; empty until Save has begun with them
+	files   []*growingFile // in the order in which they are written
+	listed  bool           // files has all that will be written
 	ended   bool           // no file grows any more
 	changed chan struct{}  // closed at the next change; nil while no reader waits
 }
@@ -24,7 +25,20 @@ type growingFile struct {
 	growth     *Growth
 	name, path string
 	size       int64 // of the complete file
-	final      int64 // how many of its first bytes are written and will not change; guarded by growth.mu
+	// final has the parts that will not change any more, in the order in which they were written. Only the last one can
+	// still get longer. It is guarded by growth.mu.
+	final []extent
+}
+
+// extent is the bytes of a file from start up to end.
+type extent struct{ start, end int64 }
+
+// FilePiece is a part of a growing file. The pieces of a transposed matrix are not in the order of the file.
+type FilePiece struct {
+	Name string
+	Size int64 // of the complete file
+	Seek int64 // the distance from the end of the file's previous piece to the start of this one
+	Data []byte
 }
 
 // GrowthOf returns the Growth of the next Save of a model.
@@ -44,58 +58,82 @@ func (g *Growth) change(do func()) {
 	}
 }
 
-// add notes that n more bytes of the file are final.
-func (f *growingFile) add(n int64) { f.growth.change(func() { f.final += n }) }
-
-// await returns how many bytes of a file are final, once these are more than read. It returns read if no more will come.
-func (f *growingFile) await(ctx context.Context, read int64) (int64, error) {
-	g := f.growth
+// await calls isReady under the lock, at once and after each change, until it returns true or the save has ended.
+func (g *Growth) await(ctx context.Context, isReady func() bool) error {
 	for {
 		g.mu.Lock()
-		final, ended := f.final, g.ended
+		over := isReady() || g.ended
 		if g.changed == nil {
 			g.changed = make(chan struct{})
 		}
 		changed := g.changed
 		g.mu.Unlock()
-		if final > read || ended {
-			return final, nil
+		if over {
+			return nil
 		}
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return read, context.Cause(ctx)
+			return context.Cause(ctx)
 		}
 	}
 }
 
-// Follow passes the files to send as they grow, in pieces that fit into buffer, together with each file's name and its
-// whole size. It passes none if they have fewer than leastBytes together, or if Save has not begun with them yet.
-func (g *Growth) Follow(ctx context.Context, leastBytes int64, buffer []byte,
-	send func(name string, size int64, piece []byte) error) error {
-	g.mu.Lock()
-	files := g.files
-	g.mu.Unlock()
-	var total int64
-	for _, f := range files {
-		total += f.size
-	}
+// add notes that a part of the file is final.
+func (f *growingFile) add(part extent) {
+	f.growth.change(func() {
+		if last := len(f.final) - 1; last >= 0 && f.final[last].end == part.start {
+			f.final[last].end = part.end
+		} else {
+			f.final = append(f.final, part)
+		}
+	})
+}
+
+// Follow passes the files to send as they grow, in pieces that fit into buffer. It leaves out those that held names, and
+// passes none if all have fewer than leastBytes together.
+//
+// The files that SaveAhead writes last may have to wait for a long evaluation. Follow waits for them only if it has not
+// passed any file yet, so that the reader has what has arrived if it gives up waiting.
+func (g *Growth) Follow(ctx context.Context, leastBytes int64, held map[string]string, buffer []byte,
+	send func(FilePiece) error) error {
 	// Windows cannot rename a directory that has an open file, so a reader would make Save fail there.
-	if total < leastBytes || runtime.GOOS == "windows" {
+	if runtime.GOOS == "windows" {
 		return nil
 	}
-	for _, f := range files {
+	hasSent := false
+	for next := 0; ; next++ {
+		var f *growingFile
+		err := g.await(ctx, func() bool {
+			if next < len(g.files) && g.bytesLocked() >= leastBytes {
+				f = g.files[next]
+			}
+			return f != nil || g.listed || hasSent
+		})
+		if f == nil {
+			return err
+		}
+		if held[f.name] != "" {
+			continue
+		}
 		if complete, err := f.follow(ctx, buffer, send); !complete {
 			return err
 		}
+		hasSent = true
 	}
-	return nil
+}
+
+// bytesLocked returns the size that the listed files will have together.
+func (g *Growth) bytesLocked() (total int64) {
+	for _, f := range g.files {
+		total += f.size
+	}
+	return total
 }
 
 // follow sends one file, and reports whether all of it was sent.
-func (f *growingFile) follow(ctx context.Context, buffer []byte,
-	send func(name string, size int64, piece []byte) error) (complete bool, err error) {
-	if _, err := f.await(ctx, 0); err != nil {
+func (f *growingFile) follow(ctx context.Context, buffer []byte, send func(FilePiece) error) (complete bool, err error) {
+	if err := f.growth.await(ctx, func() bool { return len(f.final) > 0 }); err != nil {
 		return false, err
 	}
 	// If Save has ended, it has renamed or deleted the file's directory. An open file stays readable.
@@ -104,19 +142,31 @@ func (f *growingFile) follow(ctx context.Context, buffer []byte,
 		return false, nil
 	}
 	defer file.Close()
-	for read := int64(0); read < f.size; {
-		final, err := f.await(ctx, read)
-		if err != nil || final == read {
+	part := 0      // the element of final from which the last piece was
+	at := int64(0) // the end of that piece. The first extent is the header, which begins at 0.
+	for left := f.size; left > 0; {
+		var unsent extent
+		err := f.growth.await(ctx, func() bool {
+			if part < len(f.final) && at < f.final[part].end {
+				unsent = extent{at, f.final[part].end}
+			} else if part+1 < len(f.final) {
+				part++
+				unsent = f.final[part]
+			}
+			return unsent != extent{}
+		})
+		if unsent == (extent{}) {
 			return false, err
 		}
-		piece := buffer[:min(int64(len(buffer)), final-read)]
-		if _, err := file.ReadAt(piece, read); err != nil {
+		data := buffer[:min(int64(len(buffer)), unsent.end-unsent.start)]
+		if _, err := file.ReadAt(data, unsent.start); err != nil {
 			return false, err
 		}
-		if err := send(f.name, f.size, piece); err != nil {
+		if err := send(FilePiece{Name: f.name, Size: f.size, Seek: unsent.start - at, Data: data}); err != nil {
 			return false, err
 		}
-		read += int64(len(piece))
+		at = unsent.start + int64(len(data))
+		left -= int64(len(data))
 	}
 	return true, nil
 }

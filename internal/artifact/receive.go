@@ -88,20 +88,25 @@ func Link(from, output string, force bool) (*Model, error) {
 	return model, nil
 }
 
+// receivedFile is an io.WriteCloser whose Writer passes the bytes to file.
+type receivedFile struct {
+	io.Writer
+	file *os.File
+}
+
+func (f *receivedFile) Close() error { return f.file.Close() }
+
 // createIn creates a file in dir, and rejects a name that would lead outside it. What is written to the file
 // also goes to sum.
-func createIn(dir, name string, sum io.Writer) (io.WriteCloser, error) {
+func createIn(dir, name string, sum io.Writer) (*receivedFile, error) {
 	if filepath.Base(name) != name || name == "." || name == ".." {
 		return nil, fmt.Errorf("%q is not the name of a file", name)
 	}
-	f, err := os.OpenFile(filepath.Join(dir, name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	f, err := os.OpenFile(filepath.Join(dir, name), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {
 		return nil, err
 	}
-	return struct {
-		io.Writer
-		io.Closer
-	}{io.MultiWriter(&eagerFile{file: f}, sum), f}, nil
+	return &receivedFile{io.MultiWriter(&eagerFile{file: f}, sum), f}, nil
 }
 
 // eagerFile writes a large file to the disk while it grows, so that little is left for the final sync.

@@ -26,7 +26,8 @@ import (
 //
 // If files has a transform that names all columns, it needs no VocabularyFile: Save writes that one name at a time.
 func Save(output string, m *Model, files map[string][]byte, fill func(*Writer) error, force bool, further ...TensorStream) (*Model, error) {
-	return save(output, m, files, force, nil, writeStreams(append([]TensorStream{{ParamsFile, m.Tensors, fill}}, further...)...))
+	streams := append([]TensorStream{{ParamsFile, m.Tensors, fill}}, further...)
+	return save(output, m, files, force, nil, denseFiles(true, streams...))
 }
 
 // TensorStream is a safetensors file of a model that is written while its values arrive.
@@ -36,45 +37,64 @@ type TensorStream struct {
 	Fill    func(*Writer) error
 }
 
-// SaveAhead is Save for a model whose description is not complete yet. When all files but model.json are on the disk, it
-// calls final, unless that is nil, and takes its result in place of m. Both must have the same tensors.
-func SaveAhead(output string, m *Model, files map[string][]byte, fill func(*Writer) error, force bool, final func() (*Model, error)) (*Model, error) {
-	return save(output, m, files, force, final, writeStreams(TensorStream{ParamsFile, m.Tensors, fill}))
+// Completion is the part of a model that SaveAhead gets last.
+type Completion struct {
+	Model   *Model            // the final description, with the same tensors as the first
+	Files   map[string][]byte // further files by name
+	Further []TensorStream
 }
 
-// writeStreams writes the files of a dense model, one after the other.
-func writeStreams(streams ...TensorStream) parameterFiles {
-	return func(saved *Model, dir string) (err error) {
+// SaveAhead is Save for a model that is not complete yet. When the given files and the parameters are on the disk, it
+// calls final for the rest.
+func SaveAhead(output string, m *Model, files map[string][]byte, fill func(*Writer) error, force bool,
+	final func() (Completion, error)) (*Model, error) {
+	return save(output, m, files, force, final, denseFiles(false, TensorStream{ParamsFile, m.Tensors, fill}))
+}
+
+// denseFiles writes the files of a dense model. last is as for writeStreams.
+func denseFiles(last bool, streams ...TensorStream) parameterFiles {
+	return func(saved *Model, dir string) error {
 		saved.Sparse, saved.Files = nil, map[string]string{}
-		growth := cmp.Or(saved.growth, new(Growth))
-		saved.growth = nil
-		var files []*growingFile
-		for _, s := range streams {
-			path := filepath.Join(dir, s.Name)
-			files = append(files, &growingFile{growth: growth, name: s.Name, path: path, size: fileBytes(s.Tensors)})
-		}
-		growth.change(func() { growth.files = files })
-		defer growth.change(func() { growth.ended = true })
-		for i, s := range streams {
-			if saved.Files[s.Name], err = writeParams(files[i].path, s.Tensors, s.Fill, files[i].add); err != nil {
-				return err
-			}
-		}
-		return nil
+		return saved.writeStreams(dir, last, streams)
 	}
+}
+
+// writeStreams writes some files one after the other, and adds their hashes to Files. last says that no others follow.
+func (m *Model) writeStreams(dir string, last bool, streams []TensorStream) (err error) {
+	var files []*growingFile
+	for _, s := range streams {
+		path := filepath.Join(dir, s.Name)
+		files = append(files, &growingFile{growth: m.growth, name: s.Name, path: path, size: fileBytes(s.Tensors)})
+	}
+	m.growth.change(func() {
+		m.growth.files = append(m.growth.files, files...)
+		m.growth.listed = last
+	})
+	for i, s := range streams {
+		if m.Files[s.Name], err = writeParams(files[i].path, s.Tensors, s.Fill, files[i].add); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // parameterFiles writes the parameters of a model to a directory, and sets its Files to their hashes.
 type parameterFiles func(saved *Model, dir string) error
 
-func save(output string, m *Model, files map[string][]byte, force bool, final func() (*Model, error), fill parameterFiles) (*Model, error) {
+func save(output string, m *Model, files map[string][]byte, force bool, final func() (Completion, error), fill parameterFiles) (*Model, error) {
 	saved := *m
 	saved.dir = filepath.Join(output, ModelDir)
-	defer func() { saved.prepared = nil }() // only now may the memory of the files be freed
+	growth := cmp.Or(m.growth, new(Growth))
+	saved.growth = growth
+	defer func() {
+		growth.change(func() { growth.ended = true })
+		saved.growth = nil
+		saved.prepared = nil // only now may the memory of the files be freed
+	}()
 	err := writeAtomically(output, force, func(dir string) error {
 		err := saved.writeFiles(dir, files, fill)
 		if err == nil && final != nil {
-			err = saved.awaitDescription(dir, final)
+			err = saved.complete(dir, final)
 		}
 		if err != nil {
 			return err
@@ -128,18 +148,28 @@ func removeLeftovers(output string) {
 	}
 }
 
-// awaitDescription syncs the files in dir, and then replaces all that m says, except about them, by the result of final.
-func (m *Model) awaitDescription(dir string, final func() (*Model, error)) error {
+// complete syncs the files in dir, and then writes those that final returns. It replaces all that m says, except about
+// its files, by the final description.
+func (m *Model) complete(dir string, final func() (Completion, error)) error {
 	if err := syncAll(dir, slices.Collect(maps.Keys(m.Files))); err != nil {
 		return err
 	}
-	described, err := final()
-	if err == nil {
-		written := *m
-		*m = *described
-		m.dir, m.Files = written.dir, written.Files
+	rest, err := final()
+	if err != nil {
+		return err
 	}
-	return err
+	written := *m
+	*m = *rest.Model
+	m.dir = written.dir
+	m.Files = written.Files
+	m.growth = written.growth
+	for name, text := range rest.Files {
+		if err := writeNew(filepath.Join(dir, name), text); err != nil {
+			return err
+		}
+		m.Files[name] = hexSHA256(text)
+	}
+	return m.writeStreams(dir, true, rest.Further)
 }
 
 // writeDescription writes model.json to the directory dir, which has the other files, and syncs all of them.
@@ -206,7 +236,7 @@ func (m *Model) writeFiles(dir string, files map[string][]byte, fill parameterFi
 }
 
 // writeParams writes the parameter file and returns its SHA-256. onFinal becomes that field of the Writer, and may be nil.
-func writeParams(path string, tensors []Tensor, fill func(*Writer) error, onFinal func(bytes int64)) (string, error) {
+func writeParams(path string, tensors []Tensor, fill func(*Writer) error, onFinal func(extent)) (string, error) {
 	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {
 		return "", err

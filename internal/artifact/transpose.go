@@ -11,6 +11,10 @@ import (
 // row of a tile takes a system call.
 const tileValues, minTileColumns = 1 << 22, 256
 
+// A tile has at most streamedColumns, so that a reader of a Growth gets the first one soon. That reader waits for the
+// whole matrix if the tiles are narrower, since their many short rows would be slow to send.
+const streamedColumns = 1 << 13
+
 // Transposed writes the next tensor, a matrix of type F32, in bounded memory. fill passes the matrix to add column by
 // column, in runs of any number of whole columns. The Writer must be one that Save has made.
 func (w *Writer) Transposed(fill func(add func(columns []float32) error) error) error {
@@ -22,13 +26,10 @@ func (w *Writer) Transposed(fill func(add func(columns []float32) error) error) 
 		return w.err
 	}
 	shape := w.tensors[w.current].Shape
-	t := &transposer{to: w, rows: int(shape[0]), columns: int(shape[1])}
-	t.stride = min(t.columns, max(minTileColumns, tileValues/t.rows))
+	t := &transposer{to: w, start: w.offset, rows: int(shape[0]), columns: int(shape[1])}
+	t.stride = min(t.columns, streamedColumns, max(minTileColumns, tileValues/t.rows))
 	t.tile = make([]float32, t.rows*t.stride)
-	t.start, w.err = w.file.Seek(0, io.SeekCurrent)
-	if w.err == nil {
-		w.err = fill(t.add)
-	}
+	w.err = fill(t.add)
 	if w.err == nil {
 		w.err = t.finish()
 	}
@@ -75,8 +76,12 @@ func (t *transposer) add(columns []float32) error {
 func (t *transposer) flush() error {
 	for row := range t.rows {
 		values := buffer.View[byte](t.tile[row*t.stride:][:t.held])
-		if _, err := t.to.file.WriteAt(values, t.start+4*int64(row*t.columns+t.written)); err != nil {
+		at := t.start + 4*int64(row*t.columns+t.written)
+		if _, err := t.to.file.WriteAt(values, at); err != nil {
 			return err
+		}
+		if t.stride == streamedColumns {
+			t.to.noteFinal(at, int64(len(values)))
 		}
 	}
 	t.written, t.held = t.written+t.held, 0
@@ -97,8 +102,11 @@ func (t *transposer) finish() error {
 		return err
 	}
 	startWriteback(w.file)
-	w.noteFinal(4 * w.left) // until now, every row had a gap
+	if t.stride != streamedColumns {
+		w.noteFinal(t.start, 4*w.left)
+	}
 	_, err := io.CopyN(w.sum, w.file, 4*w.left)
+	w.offset += 4 * w.left
 	w.left = 0
 	w.next()
 	return err

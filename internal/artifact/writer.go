@@ -26,8 +26,9 @@ type Writer struct {
 	dst  io.Writer
 	file *os.File // the file behind dst, which Transposed needs; may be nil
 	sum  hash.Hash
-	// onFinal, unless it is nil, is told whenever so many more bytes at the beginning of the file are written for good.
-	onFinal func(bytes int64)
+	// onFinal, unless it is nil, is told of each part of the file once that is written for good.
+	onFinal func(extent)
+	offset  int64 // the position in the file at which the next value belongs
 	tensors []Tensor
 	current int   // index into tensors
 	left    int64 // elements that tensors[current] still lacks
@@ -42,7 +43,7 @@ func NewWriter(dst io.Writer, tensors []Tensor) (*Writer, error) {
 }
 
 // newWriter is NewWriter with the field onFinal, which is told of the header too.
-func newWriter(dst io.Writer, tensors []Tensor, onFinal func(bytes int64)) (*Writer, error) {
+func newWriter(dst io.Writer, tensors []Tensor, onFinal func(extent)) (*Writer, error) {
 	if err := validateTensors(tensors); err != nil {
 		return nil, err
 	}
@@ -129,13 +130,14 @@ func (w *Writer) next() {
 func (w *Writer) write(p []byte) error {
 	w.sum.Write(p)
 	n, err := w.dst.Write(p)
-	w.noteFinal(int64(n))
+	w.noteFinal(w.offset, int64(n))
+	w.offset += int64(n)
 	return err
 }
 
-func (w *Writer) noteFinal(bytes int64) {
-	if w.onFinal != nil {
-		w.onFinal(bytes)
+func (w *Writer) noteFinal(start, bytes int64) {
+	if w.onFinal != nil && bytes > 0 {
+		w.onFinal(extent{start, start + bytes})
 	}
 }
 

@@ -25,15 +25,16 @@ type parameterWriter struct {
 	require   func(bytes int64) error // checks that the node has so much memory left
 	fileBytes int64                   // the size of the further files of the model, such as its vocabulary
 
-	client   *psclient.Client
-	ranges   int
-	layout   *kind.Layout
-	tail     []float32               // the parameters after those of the columns, such as the bias
-	all      []float32               // all columns' parameters, if they were made from a linear model or are few; else nil
-	embedder columnEmbedder          // converts the columns of a linear model while they are read; else nil
-	finisher trainer.Finisher        // nil for most kinds
-	finish   func(uint32, []float32) // the conversion that finisher has returned, or nil
-	measured []float64               // by the Assemble hook
+	client    *psclient.Client
+	ranges    int
+	layout    *kind.Layout
+	tail      []float32               // the parameters after those of the columns, such as the bias
+	lastRange [][]float32             // the pieces of the range with the tail, from readTail until the next pass; may be nil
+	all       []float32               // all columns' parameters, if they were made from a linear model or are few; else nil
+	embedder  columnEmbedder          // converts the columns of a linear model while they are read; else nil
+	finisher  trainer.Finisher        // nil for most kinds
+	finish    func(uint32, []float32) // the conversion that finisher has returned, or nil
+	measured  []float64               // by the Assemble hook
 
 	correction float32 // added to the output bias: see plan.Correction
 
@@ -262,6 +263,9 @@ func (g *parameterWriter) assemble(ctx context.Context) (err error) {
 	return nil
 }
 
+// maxKeptRange is the number of parameters up to which readTail keeps the last range, so that it is not read twice.
+const maxKeptRange = 1 << 21
+
 // readTail reads the last ranges, until it has the whole tail.
 func (g *parameterWriter) readTail(ctx context.Context, size int) error {
 	for id := g.ranges - 1; len(g.tail) < size; id-- {
@@ -269,7 +273,15 @@ func (g *parameterWriter) readTail(ctx context.Context, size int) error {
 			return g.sizeMismatch(len(g.tail))
 		}
 		var last []float32
+		keys := 0
 		err := g.client.Range(ctx, param.RangeID(id), func(piece []float32) error {
+			keys += len(piece)
+			if id == g.ranges-1 {
+				g.lastRange = append(g.lastRange, piece)
+				if keys > maxKeptRange {
+					g.lastRange = nil
+				}
+			}
 			last = append(last, piece...)
 			last = last[max(0, len(last)-size):]
 			return nil
@@ -315,7 +327,7 @@ func (g *parameterWriter) columns(ctx context.Context, each func(first uint32, c
 func (g *parameterWriter) storedColumns(ctx context.Context, width int, pass func(columns []float32) error) error {
 	left := int(g.layout.Columns) * width
 	var part []float32 // of a column
-	err := g.client.Ranges(ctx, param.RangeID(g.ranges), func(piece []float32) error {
+	err := g.eachPiece(ctx, func(piece []float32) error {
 		piece = piece[:min(left, len(piece))] // what follows is the tail
 		left -= len(piece)
 		if len(part) > 0 {
@@ -334,6 +346,20 @@ func (g *parameterWriter) storedColumns(ctx context.Context, width int, pass fun
 	})
 	if err == nil && left+len(part) > 0 {
 		err = g.sizeMismatch(int(g.layout.Keys()) - left)
+	}
+	return err
+}
+
+// eachPiece calls visit with all parameters as the servers have them, in order. visit may change them.
+func (g *parameterWriter) eachPiece(ctx context.Context, visit func([]float32) error) error {
+	kept := g.lastRange
+	if kept == nil {
+		return g.client.Ranges(ctx, param.RangeID(g.ranges), visit)
+	}
+	g.lastRange = nil
+	err := g.client.Ranges(ctx, param.RangeID(g.ranges-1), visit)
+	for i := 0; i < len(kept) && err == nil; i++ {
+		err = visit(kept[i])
 	}
 	return err
 }

@@ -51,6 +51,7 @@ type (
 		// WorkerModel returns the model of a trainer, for a kind that does not predict rows.
 		WorkerModel(*plan.Plan) trainer.WorkerModel
 		// Gather adds files to a model before it is written, and returns one more that is made from the workers' parts.
+		// These are buffered. files may lack the model's other files, which can have been written already.
 		Gather(files map[string][]byte, j *job.Job, parts []io.Reader) (artifact.TensorStream, error)
 	}
 	converter interface {

@@ -198,15 +198,15 @@ const leastGrowingBytes = 16 << 20
 
 // SendGrowing responds to an early FetchRequest with the parameter files of a large model that this node is writing. It
 // sends nothing at other times.
-func (m *ModelService) SendGrowing(id param.JobID, stream grpc.ServerStreamingServer[parleyv1.FetchReply]) error {
-	growth, ok := m.growing.Load(id)
+func (m *ModelService) SendGrowing(r *parleyv1.FetchRequest, stream grpc.ServerStreamingServer[parleyv1.FetchReply]) error {
+	growth, ok := m.growing.Load(param.JobID(r.GetJob()))
 	if !ok {
 		return nil
 	}
-	send := func(name string, size int64, piece []byte) error {
-		return stream.Send(&parleyv1.FetchReply{Name: name, Data: piece, Size: size})
+	send := func(p artifact.FilePiece) error {
+		return stream.Send(&parleyv1.FetchReply{Name: p.Name, Data: p.Data, Size: p.Size, Seek: p.Seek})
 	}
-	return growth.(*artifact.Growth).Follow(stream.Context(), leastGrowingBytes, make([]byte, fetchPiece), send)
+	return growth.(*artifact.Growth).Follow(stream.Context(), leastGrowingBytes, r.GetHeld(), make([]byte, fetchPiece), send)
 }
 
 func sendFile(stream grpc.ServerStreamingServer[parleyv1.FetchReply], path string) error {

@@ -94,7 +94,7 @@ func TestSendGrowing(t *testing.T) {
 	m := &ModelService{dir: t.TempDir()}
 	send := func(id param.JobID, onPiece func()) []byte {
 		stream := &sentFiles{texts: map[string][]byte{}, onPiece: onPiece}
-		if err := m.SendGrowing(id, stream); err != nil {
+		if err := m.SendGrowing(&parleyv1.FetchRequest{Job: string(id)}, stream); err != nil {
 			t.Error(err)
 		}
 		return stream.texts[artifact.ParamsFile]

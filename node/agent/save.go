@@ -170,21 +170,21 @@ func (g *parameterWriter) leastBytes() int64 {
 	return g.fileBytes + 4*int64(g.layout.Keys())
 }
 
-// completionSteps returns the calls of the kind's hooks that complete g and files. They need the final order.
-func (w *jobRunner) completionSteps(ctx context.Context, m *parleyv1.Save, g *parameterWriter, files map[string][]byte) (steps []func() error) {
+// addFiles has the kind's hooks complete files and g.further. m must be the final order.
+func (w *jobRunner) addFiles(ctx context.Context, m *parleyv1.Save, g *parameterWriter, files map[string][]byte) error {
 	hooks := method.HooksOf(g.job)
 	if h, ok := hooks.(finisher); ok {
 		result := func(id param.RangeID) ([]float32, error) { return g.client.Result(ctx, id) }
-		steps = append(steps, func() error { return h.Finish(files, g.job, g.described, result) })
+		if err := h.Finish(files, g.job, g.described, result); err != nil {
+			return err
+		}
 	}
 	if h, ok := hooks.(workerModeler); ok {
-		steps = append(steps, func() error {
-			stream, err := h.Gather(files, g.job, w.agent.partsOf(ctx, m))
-			g.further = append(g.further, stream)
-			return err
-		})
+		stream, err := h.Gather(files, g.job, w.agent.partsOf(ctx, m))
+		g.further = append(g.further, stream)
+		return err
 	}
-	return steps
+	return nil
 }
 
 // writeModel writes the model to output/model. It returns no model if the order only asks to measure it.
@@ -193,10 +193,8 @@ func (w *jobRunner) writeModel(ctx context.Context, m *parleyv1.Save, output str
 	if err != nil {
 		return nil, nil, err
 	}
-	for _, step := range w.completionSteps(ctx, m, g, files) {
-		if err := step(); err != nil {
-			return nil, nil, err
-		}
+	if err := w.addFiles(ctx, m, g, files); err != nil {
+		return nil, nil, err
 	}
 	if err := g.assemble(ctx); err != nil {
 		return nil, nil, err

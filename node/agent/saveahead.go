@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"parley/internal/artifact"
+	"parley/method"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -49,24 +50,33 @@ func (e *earlySave) wait(ctx context.Context) (*parleyv1.Save, error) {
 // ahead, and after any error. The caller then writes it with the final order, and reports the error if it persists.
 func (w *jobRunner) writeAhead(ctx context.Context, e *earlySave, output string) (*artifact.Model, *parameterWriter) {
 	g, files, err := w.beginSave(ctx, e.first)
-	if err != nil || g.described.Sparsely != nil || len(w.completionSteps(ctx, e.first, g, files)) > 0 || g.assemble(ctx) != nil {
+	if err != nil {
+		return nil, nil
+	}
+	// A finisher may change any of the files, by what only the final order says.
+	_, finishes := method.HooksOf(g.job).(finisher)
+	if finishes || g.described.Sparsely != nil || g.assemble(ctx) != nil {
 		return nil, nil
 	}
 	var final *parameterWriter
-	describe := func() (*artifact.Model, error) {
+	complete := func() (rest artifact.Completion, err error) {
 		m, err := e.wait(ctx)
 		if err == nil {
 			final, err = w.agent.parametersOf(w.id, m)
 		}
 		if err != nil {
-			return nil, err
+			return rest, err
 		}
 		if final.penalized() != g.penalized() { // the method has chosen the penalty since
-			return nil, errors.New("the norm of the parameters is missing")
+			return rest, errors.New("the norm of the parameters is missing")
 		}
 		final.norm, final.measured, final.described.Tensors = g.norm, g.measured, g.described.Tensors
-		return final.described.Model, nil
+		more := map[string][]byte{}
+		err = w.addFiles(ctx, m, final, more)
+		return artifact.Completion{Model: final.described.Model, Files: more, Further: final.further}, err
 	}
-	model, _ := artifact.SaveAhead(output, g.described.Model, files, func(to *artifact.Writer) error { return g.write(ctx, to) }, true, describe)
+	defer w.agent.models.follow(w.id, g.described.Model)()
+	fill := func(to *artifact.Writer) error { return g.write(ctx, to) }
+	model, _ := artifact.SaveAhead(output, g.described.Model, files, fill, true, complete)
 	return model, final
 }

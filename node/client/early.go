@@ -36,16 +36,24 @@ type EarlyDownload struct {
 type earlyOccasion int
 
 const (
-	noOccasion    earlyOccasion = iota
-	whileTraining               // the dictionaries are final
-	beforeWriting               // the model is being saved, and no written parameters have been reported yet
-	whileWriting                // some have, so a request cannot come too soon
+	noOccasion      earlyOccasion = iota
+	whileTraining                 // the dictionaries are final
+	whileEvaluating               // a long final evaluation, during which the node may write the parameters ahead
+	beforeWriting                 // the model is being saved, and no written parameters have been reported yet
+	whileWriting                  // some have, so a request cannot come too soon
 )
+
+// longEvaluation is the number of seconds after which an evaluation is worth a request. The order to write the
+// parameters ahead has arrived by then.
+const longEvaluation = 2
 
 func occasionOf(s *parleyv1.JobStatus) earlyOccasion {
 	switch phase := coordinator.Phase(s.GetPhase()); {
 	case phase == coordinator.Training:
 		return whileTraining
+	// The activity has another name while an epoch or a trial is validated.
+	case s.GetActivity().GetName() == string(coordinator.Evaluating) && s.GetActivity().GetElapsed() >= longEvaluation:
+		return whileEvaluating
 	case phase != coordinator.Saving:
 		return noOccasion
 	case s.GetActivity().GetProgress() > 0:
@@ -65,8 +73,9 @@ func (c *Client) DownloadEarly(to *Output, id string) *EarlyDownload {
 }
 
 // Notice begins to download when a job begins to train. If that has brought nothing, as in the first fit of data.refit,
-// it tries again when the job returns to training. It asks for the parameters as soon as the model is being saved, and
-// once more when the node reports progress, since the first request may have come before the node began to write.
+// it tries again when the job returns to training. It asks for the tensor files that it lacks during a long evaluation,
+// and when the model is being saved. It does so once more when the node reports progress, since the request before may
+// have come before the node began to write.
 func (d *EarlyDownload) Notice(s *parleyv1.JobStatus) {
 	if d == nil {
 		return
@@ -86,10 +95,8 @@ func (d *EarlyDownload) Notice(s *parleyv1.JobStatus) {
 		if d.files == nil {
 			d.start()
 		}
-	case beforeWriting, whileWriting:
-		if d.files.Hashes()[artifact.ParamsFile] == "" {
-			d.start()
-		}
+	case whileEvaluating, beforeWriting, whileWriting:
+		d.start()
 	}
 }
 
@@ -118,7 +125,8 @@ func (d *EarlyDownload) wait() {
 func (d *EarlyDownload) download(ctx context.Context, cancel func(), address string) *artifact.EarlyFiles {
 	silence := time.AfterFunc(earlyIdleTimeout, cancel)
 	defer silence.Stop()
-	recv, closeConn, err := d.client.open(ctx, address, &parleyv1.FetchRequest{Job: d.job, Early: true}, 0)
+	request := &parleyv1.FetchRequest{Job: d.job, Early: true, Held: d.files.Hashes()}
+	recv, closeConn, err := d.client.open(ctx, address, request, 0)
 	if err != nil {
 		return d.files
 	}

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -61,9 +62,13 @@ func (k *modelKeeper) Fetch(q *parleyv1.FetchRequest, s grpc.ServerStreamingServ
 	return nil
 }
 
-// sendParams sends the parameter file: all, half, or half and then an error.
+// sendParams sends the parameter file: all, all with the second half first, half, or half and then an error.
 func (k *modelKeeper) sendParams(s grpc.ServerStreamingServer[parleyv1.FetchReply], part string) error {
 	text := panics.Must(os.ReadFile(filepath.Join(k.model.Dir(), artifact.ParamsFile)))
+	if half, size := int64(len(text)/2), int64(len(text)); part == "swapped" {
+		return errors.Join(s.Send(&parleyv1.FetchReply{Name: artifact.ParamsFile, Data: text[half:], Seek: half}),
+			s.Send(&parleyv1.FetchReply{Name: artifact.ParamsFile, Data: text[:half], Seek: -size}))
+	}
 	if part != "all" {
 		text = text[:len(text)/2]
 	}
@@ -114,11 +119,12 @@ func TestEarlyDownload(t *testing.T) {
 		"changed since":     {early: []string{"{}"}, wantLate: true},
 		"earlier release":   {early: []string{baseline}, ignoresHeld: true, wantLate: true},
 		"deleted":           {early: []string{baseline}, deleted: true, wantLate: true},
-		"small model":       {early: []string{baseline, "nothing", "nothing"}, saves: true, wantLate: true},
-		"parameters first":  {early: []string{baseline, "all params"}, saves: true},
-		"parameters":        {early: []string{baseline, "", "all params"}, saves: true},
-		"after a break":     {early: []string{baseline, "broken params", "all params"}, saves: true},
-		"a failed save":     {early: []string{baseline, "half params"}, saves: true, wantLate: true},
+		"small model":       {early: []string{baseline, "nothing", "nothing", "nothing"}, saves: true, wantLate: true},
+		"parameters first":  {early: []string{baseline, "all params", "nothing", "nothing"}, saves: true},
+		"out of order":      {early: []string{baseline, "swapped params", "nothing", "nothing"}, saves: true},
+		"parameters":        {early: []string{baseline, "nothing", "", "all params"}, saves: true},
+		"after a break":     {early: []string{baseline, "broken params", "all params", "nothing"}, saves: true},
+		"a failed save":     {early: []string{baseline, "nothing", "half params", "nothing"}, saves: true, wantLate: true},
 		"failed job":        {early: []string{baseline}, jobFailed: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -131,6 +137,10 @@ func TestEarlyDownload(t *testing.T) {
 				d.wait()
 			}
 			if c.saves {
+				for _, seconds := range []float64{0, 1, 2, 3} {
+					d.Notice(&parleyv1.JobStatus{Phase: "evaluating", Activity: &parleyv1.Activity{Name: "evaluating", Elapsed: seconds}})
+					d.wait()
+				}
 				for _, written := range []float64{0, 0, 0, 0.2, 0.6, 1} {
 					d.Notice(&parleyv1.JobStatus{Phase: "saving", Activity: &parleyv1.Activity{Progress: &written}})
 					d.wait()

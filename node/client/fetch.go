@@ -115,6 +115,21 @@ func (c *Client) open(ctx context.Context, node string, r *parleyv1.FetchRequest
 	}, end, nil
 }
 
+// writePiece writes a piece at its place in a file.
+func writePiece(file io.Writer, m *parleyv1.FetchReply) error {
+	if m.GetSeek() != 0 {
+		seeker, ok := file.(io.Seeker)
+		if !ok {
+			return fmt.Errorf("the pieces of %s are out of order", m.GetName())
+		}
+		if _, err := seeker.Seek(m.GetSeek(), io.SeekCurrent); err != nil {
+			return err
+		}
+	}
+	_, err := file.Write(m.GetData())
+	return err
+}
+
 // receive writes the files that come in pieces.
 func receive(recv func() (*parleyv1.FetchReply, error), create func(string) (io.WriteCloser, error)) error {
 	next := func() (*parleyv1.FetchReply, error) { // nil after the last piece
@@ -132,7 +147,7 @@ func receive(recv func() (*parleyv1.FetchReply, error), create func(string) (io.
 			return refused
 		}
 		for m != nil && err == nil && m.GetName() == name {
-			if _, err = file.Write(m.GetData()); err == nil {
+			if err = writePiece(file, m); err == nil {
 				m, err = next()
 			}
 		}

@@ -1,7 +1,6 @@
 package alstrain
 
 import (
-	"bufio"
 	"cmp"
 	"io"
 	"math"
@@ -81,7 +80,7 @@ func (c *cache) ReadPart(dst []byte, w param.Worker, offset int64) (int, error) 
 
 // exportReader reads the exports of all workers. After its first error it returns zeros.
 type exportReader struct {
-	parts    []*bufio.Reader
+	parts    []io.Reader
 	weighted []bool // for each part, whether it has weights
 	words    []uint32
 	err      error
@@ -111,11 +110,10 @@ func (r *exportReader) readWeights(user int) []uint32 {
 // Gather adds the objective to a model's files, and returns the file of the users. That is written while the exports of
 // the workers are read, and interleaves their users into index order.
 func (Hooks) Gather(files map[string][]byte, j *job.Job, parts []io.Reader) (artifact.TensorStream, error) {
-	const bufferBytes, pieceWords = 16 << 20, 1 << 16
-	o, r := settingsOf(j), new(exportReader)
+	const pieceWords = 1 << 16
+	o, r := settingsOf(j), &exportReader{parts: parts}
 	var users, pairs int
-	for w, part := range parts {
-		r.parts = append(r.parts, bufio.NewReaderSize(part, min(1<<20, bufferBytes/len(parts))))
+	for w := range parts {
 		sizes := r.read(w, 3)
 		users += int(sizes[0])
 		pairs += int(sizes[1])

@@ -2414,7 +2414,8 @@ type FetchRequest struct {
 	// Asks the coordinator for files of a running job's model: during training those that it does not change, and then
 	// those that are being saved. It sends none if they are small, and may end a file early.
 	Early bool `protobuf:"varint,4,opt,name=early,proto3" json:"early,omitempty"`
-	// The SHA-256 of files that the client has, by name. The node may leave out those that the model has too.
+	// The SHA-256 of files that the client has, by name. The node may leave out those that the model has too, and
+	// with early all that are being saved under these names.
 	Held          map[string]string `protobuf:"bytes,5,rep,name=held,proto3" json:"held,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2487,10 +2488,12 @@ func (x *FetchRequest) GetHeld() map[string]string {
 
 // FetchReply is a piece of a file; a new name begins the next file.
 type FetchReply struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Data          []byte                 `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
-	Size          int64                  `protobuf:"varint,50,opt,name=size,proto3" json:"size,omitempty"` // of a model's whole file; 0: unknown
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Data  []byte                 `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
+	Size  int64                  `protobuf:"varint,50,opt,name=size,proto3" json:"size,omitempty"` // of a model's whole file; 0: unknown
+	// The distance from the end of the file's previous piece to the start of this one. It is 0 unless the request is early.
+	Seek          int64 `protobuf:"zigzag64,51,opt,name=seek,proto3" json:"seek,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2542,6 +2545,13 @@ func (x *FetchReply) GetData() []byte {
 func (x *FetchReply) GetSize() int64 {
 	if x != nil {
 		return x.Size
+	}
+	return 0
+}
+
+func (x *FetchReply) GetSeek() int64 {
+	if x != nil {
+		return x.Seek
 	}
 	return 0
 }
@@ -3347,12 +3357,13 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x04held\x18\x05 \x03(\v2!.parley.v1.FetchRequest.HeldEntryR\x04held\x1a7\n" +
 	"\tHeldEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"H\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\\\n" +
 	"\n" +
 	"FetchReply\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12\x12\n" +
-	"\x04size\x182 \x01(\x03R\x04size\")\n" +
+	"\x04size\x182 \x01(\x03R\x04size\x12\x12\n" +
+	"\x04seek\x183 \x01(\x12R\x04seek\")\n" +
 	"\vStepRequest\x12\x1a\n" +
 	"\bmessages\x18\x01 \x03(\fR\bmessages\"\v\n" +
 	"\tStepReply\"'\n" +
