@@ -133,6 +133,20 @@ func (r *Range) Result() []float32 {
 	return nil
 }
 
+// ResumptionState is a State from which a trainer that joins a running job needs more than its pulls give.
+type ResumptionState interface {
+	// Resumption returns that as words, which neither later rounds nor the caller may change.
+	Resumption() []float32
+}
+
+// Resumption returns that of a ResumptionState, and nil for other ranges.
+func (r *Range) Resumption() []float32 {
+	if s, ok := r.solver().(ResumptionState); ok {
+		return s.Resumption()
+	}
+	return nil
+}
+
 // PriorState is a State or Solver that needs more of an earlier model than its parameters.
 type PriorState interface {
 	// SetPrior is called on a new range. For a warm start (model.init), the values are the same on all ranges, and the

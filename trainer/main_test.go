@@ -138,6 +138,8 @@ func (f *fakeServers) Range(_ context.Context, id param.RangeID, piece func([]fl
 
 func (f *fakeServers) Result(context.Context, param.RangeID) ([]float32, error) { return nil, nil }
 
+func (f *fakeServers) Resumption(context.Context, param.RangeID) ([]float32, error) { return nil, nil }
+
 func (f *fakeServers) Values(_ context.Context, offsets [][]uint32) (values []float32, err error) {
 	at := uint32(0)
 	for i, some := range offsets {

@@ -160,6 +160,8 @@ type ServerClient interface {
 	Range(ctx context.Context, id param.RangeID, piece func([]float32) error) error
 	// Result returns what a range holds beside its weights (ps.ResultState), such as its part of boosted trees.
 	Result(ctx context.Context, id param.RangeID) ([]float32, error)
+	// Resumption returns what a trainer needs from a range to join the running job (ps.ResumptionState).
+	Resumption(ctx context.Context, id param.RangeID) ([]float32, error)
 	// Values returns the weights of some columns at the end of training, given by their
 	// offsets in each range, in the order of ranges.
 	Values(ctx context.Context, offsets [][]uint32) ([]float32, error)

@@ -72,12 +72,25 @@ func (c *Client) Range(ctx context.Context, id param.RangeID, piece func([]float
 
 // Result reads what the method of a range has found besides its weights, such as their covariance (ps.ResultState).
 // The words are the halves of float64s. It waits as Range does.
-func (c *Client) Result(ctx context.Context, id param.RangeID) (words []float32, err error) {
-	r := rangeReader{client: c, id: id, result: true, piece: func(p Piece) error {
+func (c *Client) Result(ctx context.Context, id param.RangeID) ([]float32, error) {
+	r := rangeReader{client: c, id: id, result: true}
+	return r.collect(ctx)
+}
+
+// Resumption reads what a trainer needs from a range to join the running job (ps.ResumptionState). It waits as Range
+// does.
+func (c *Client) Resumption(ctx context.Context, id param.RangeID) ([]float32, error) {
+	r := rangeReader{client: c, id: id, resumption: true}
+	return r.collect(ctx)
+}
+
+// collect reads all pieces, and joins them.
+func (r *rangeReader) collect(ctx context.Context) (words []float32, err error) {
+	r.piece = func(p Piece) error {
 		// dictionary.Grow is slices.Grow for large slices: it copies in steps, so that it does not hold up heartbeats.
 		words = append(dictionary.Grow(words, len(p.Weights)), p.Weights...)
 		return nil
-	}}
+	}
 	err = r.readAll(ctx)
 	return words, err
 }
@@ -161,9 +174,10 @@ type rangeReader struct {
 	piece  func(Piece) error // gets the weights, in key order
 
 	// At most one of these says what to read. Without any, it is all weights.
-	offsets []uint32   // some columns
-	result  bool       // the result of the range's method (Client.Result)
-	stored  param.Span // the stored columns among these keys
+	offsets    []uint32   // some columns
+	result     bool       // the result of the range's method (Client.Result)
+	resumption bool       // what a new trainer needs (Client.Resumption)
+	stored     param.Span // the stored columns among these keys
 
 	// These record the progress over all attempts.
 	delivered int    // the number of weights that piece has got
@@ -185,12 +199,13 @@ func (r *rangeReader) attempt(ctx context.Context) error {
 	defer cancel()
 	stream, err := parleyv1.NewParametersClient(conn).Read(ctx,
 		&parleyv1.ReadRequest{
-			Job:     string(r.client.job),
-			Range:   uint32(r.id),
-			Offsets: r.offsets,
-			Result:  r.result,
-			Lo:      uint64(r.stored.Lo),
-			Hi:      uint64(r.stored.Hi),
+			Job:        string(r.client.job),
+			Range:      uint32(r.id),
+			Offsets:    r.offsets,
+			Result:     r.result,
+			Resumption: r.resumption,
+			Lo:         uint64(r.stored.Lo),
+			Hi:         uint64(r.stored.Hi),
 		})
 	switch {
 	case errors.Is(err, io.EOF) && ctx.Err() != nil: // it ended before the request was on its way

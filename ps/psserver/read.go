@@ -26,8 +26,8 @@ const readPiece = 1 << 18
 
 // Read streams weights of a range at its current version. The request asks for one of these: the stored columns among
 // the keys Lo to Hi-1, what a full-batch method has computed beside the weights, such as their covariance
-// (ps.ResultState), the columns at some offsets, or else all weights. Except in the first case there is at least one
-// reply, which tells the version.
+// (ps.ResultState), what a new trainer needs (ps.ResumptionState), the columns at some offsets, or else all weights.
+// Except in the first case there is at least one reply, which tells the version.
 func (s *Server) Read(r *parleyv1.ReadRequest, stream grpc.ServerStreamingServer[parleyv1.ReadReply]) (err error) {
 	// The name of the job in a request includes the job's secret, which is checked here.
 	h, err := s.authorizedRange(param.JobID(r.GetJob()), param.RangeID(r.GetRange()))
@@ -47,7 +47,7 @@ func (s *Server) Read(r *parleyv1.ReadRequest, stream grpc.ServerStreamingServer
 		return rpc.Error(err)
 	}
 	defer release()
-	weights, version, err := h.read(r.GetOffsets(), r.GetResult())
+	weights, version, err := h.read(r)
 	if err != nil {
 		return rpc.Error(err)
 	}
@@ -75,7 +75,7 @@ func (h *hostedRange) sendStored(stream grpc.ServerStreamingServer[parleyv1.Read
 	}
 	wanted := stored[below(min(keys.Lo, keys.Hi)):below(keys.Hi)]
 	for offsets := range slices.Chunk(wanted, max(1, readPiece/(1+spec.Width))) { // a column takes its offset too
-		weights, version, err := h.read(offsets, false)
+		weights, version, err := h.read(&parleyv1.ReadRequest{Offsets: offsets})
 		if err != nil {
 			return rpc.Error(err)
 		}
@@ -93,17 +93,19 @@ func (h *hostedRange) sendStored(stream grpc.ServerStreamingServer[parleyv1.Read
 	return nil
 }
 
-// read returns a copy of the weights of some columns, or of all if there are no offsets. With result, it returns the
-// result of the range's method instead.
-func (h *hostedRange) read(offsets []uint32, result bool) (weights []float32, version param.Version, err error) {
+// read returns the words that a request asks for, unless those are stored columns. Weights are copies.
+func (h *hostedRange) read(r *parleyv1.ReadRequest) (weights []float32, version param.Version, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if result {
-		return h.mu.core.Result(), h.mu.core.Version(), nil
+	switch {
+	case r.GetResult():
+		weights = h.mu.core.Result()
+	case r.GetResumption():
+		weights = h.mu.core.Resumption()
+	case len(r.GetOffsets()) == 0:
+		weights = h.mu.core.Weights(nil)
+	default:
+		weights, err = h.mu.core.Values(r.GetOffsets())
 	}
-	if len(offsets) == 0 {
-		return h.mu.core.Weights(nil), h.mu.core.Version(), nil
-	}
-	weights, err = h.mu.core.Values(offsets)
 	return weights, h.mu.core.Version(), err
 }

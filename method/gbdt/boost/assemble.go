@@ -10,11 +10,11 @@ import (
 // Assemble replays the log that the ranges return as their results. It returns the model's parameters (the encoded
 // trees, followed by the biases) and the figures that Report and Warnings need.
 func (Hooks) Assemble(result resultReader, ranges int) (tail []float32, measured []float64, err error) {
-	h, tallies, err := readTraining(result, ranges)
+	h, tallied, err := readTraining(result, ranges)
 	if err != nil {
 		return nil, nil, err
 	}
-	b, err := replay(h.log, tallies)
+	b, err := replay(h.log, tallied)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -25,7 +25,7 @@ func (Hooks) Assemble(result resultReader, ranges int) (tail []float32, measured
 	var numbers []int32
 	repeats := false
 	if b.Statistics != nil {
-		t, err := newStatistics(b.setup, b.tallied.tallies, forest)
+		t, err := newStatistics(b.setup, &b.tallied, forest)
 		if err != nil || len(b.tallied.edges) != len(b.Features)-b.firstStatistic() {
 			return nil, nil, errMalformed
 		}

@@ -21,8 +21,9 @@
 // The files by subject:
 //
 //   - booster.go, workers.go and server.go: the state machine, the trainer's side and the range's side.
-//   - tally.go, statistics.go and inherit.go: the statistics of features with many categories
-//     (docs/adr/0052-category-statistics.md), which are their sums, their values and bins, and their warm start.
+//   - tally.go, statistics.go, jobstatistics.go and inherit.go: the statistics of features with many categories
+//     (docs/adr/0052-category-statistics.md), which are their sums, the values and bins of one feature, how a job
+//     gets those of all features, and their warm start.
 //   - linesearch.go: the values of leaves under a custom loss whose Hessian gives only a first guess.
 //   - groups.go: the index of a trainer's rows by group, for ranking (docs/adr/0058-ranking.md).
 package boost

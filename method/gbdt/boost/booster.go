@@ -30,8 +30,8 @@ type booster struct {
 }
 
 // replay rebuilds a booster from a log, whose first entry is the setup and whose others are the reports of the rounds.
-// tallies complete the report on the tallying round, unless it has them itself, as in the logs of earlier releases.
-func replay(log [][]byte, tallies []tally) (*booster, error) {
+// tallied completes the report on the tallying round, unless that has its tallies, as in the logs of earlier releases.
+func replay(log [][]byte, tallied report) (*booster, error) {
 	b := &booster{setup: new(setup), phase: totaling}
 	if len(log) == 0 || json.Unmarshal(log[0], b.setup) != nil {
 		return nil, errMalformed
@@ -46,8 +46,9 @@ func replay(log [][]byte, tallies []tally) (*booster, error) {
 		if err := decode(entry, r.code); err != nil {
 			return nil, err
 		}
-		if b.phase == tallying && len(r.tallies) == 0 {
-			r.tallies = tallies
+		if b.phase == tallying && r.features() == 0 {
+			r.tallies = tallied.tallies
+			r.computed = tallied.computed
 		}
 		if err := b.advance(&r, entry); err != nil {
 			return nil, err
@@ -114,7 +115,7 @@ func (b *booster) expects(r *report) bool {
 	case renewing, searching:
 		values = len(b.leaves())
 	}
-	return len(r.candidates) == nodes && len(r.values) == values && len(r.tallies) == tallies
+	return len(r.candidates) == nodes && len(r.values) == values && r.features() == tallies
 }
 
 // These are indexes into the sums of a totaling round. The validation loss comes first. Each growing tree then has two

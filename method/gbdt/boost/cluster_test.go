@@ -68,7 +68,15 @@ func (c *cluster) Send(_ context.Context, requests []*exchange.Request, reply fu
 	}
 }
 
-func (c *cluster) Result(_ context.Context, id param.RangeID) ([]float32, error) { return c.result(id) }
+func (c *cluster) Resumption(_ context.Context, id param.RangeID) ([]float32, error) {
+	return c.resumption(id)
+}
+
+func (c *cluster) resumption(id param.RangeID) ([]float32, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.ranges[id].Resumption(), nil
+}
 
 func (c *cluster) result(id param.RangeID) ([]float32, error) {
 	c.mu.Lock()
@@ -141,8 +149,8 @@ func (c *cluster) assemble(t *testing.T) *trained {
 	check(t, err)
 	model, err := c.newModel().Compile(tail)
 	check(t, err)
-	h, tallies, err := readTraining(c.result, len(c.ranges))
-	b, replayErr := replay(h.log, tallies)
+	h, tallied, err := readTraining(c.resumption, len(c.ranges))
+	b, replayErr := replay(h.log, tallied)
 	check(t, cmp.Or(err, replayErr))
 	return &trained{model.(*gbdt.Model), tail, measured, b}
 }

@@ -20,10 +20,10 @@ import (
 // inherited has the statistics that one earlier job has given a feature: the counts, and the means of each output.
 type inherited struct {
 	stored []gbdt.Statistic
-	age    int           // the number of later jobs that have given the feature statistics, not counting this one
-	sums   *categorySums // those of this job; nil if it has none for the feature
-	other  bool          // the feature's last category has the rare and unseen values
-	seen   bool          // the statistics include many of this job's rows
+	age    int                // the number of later jobs that have given the feature statistics, not counting this one
+	sums   *featureStatistics // those of this job; nil if it has none for the feature
+	other  bool               // the feature's last category has the rare and unseen values
+	seen   bool               // the statistics include many of this job's rows
 }
 
 // inherit finds out which statistics of the earlier model include this job's rows, and adds the other rows of the
@@ -36,7 +36,7 @@ func (t *statistics) inherit(earlier *gbdt.Forest) {
 		_, end := earlier.StatisticsOf(x.stored[0].Feature)
 		x.age, x.other = (end-first)/width-1, t.Warm.Features[x.stored[0].Feature].Other
 		if i := slices.Index(t.Statistics.Features, int(x.stored[0].Feature)); i >= 0 {
-			x.sums = &t.sums[i]
+			x.sums = t.expanded[i]
 			tests[x.age].add(&x)
 		}
 		t.earlier = append(t.earlier, x)
@@ -102,7 +102,7 @@ func (t *statistics) ofRows(k *block, fit int, rows *batch.CSR, kept []int) []fl
 			}
 			if x.seen && !k.validation && x.knows(category) {
 				x.otherRows(other, category)
-				x.recompute(dst, category, other, t.views[fit][k.folds[k.rows+i]])
+				x.recompute(dst, category, other, x.sums.views[fit][k.folds[k.rows+i]])
 			}
 		}
 	}

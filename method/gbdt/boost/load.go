@@ -47,9 +47,20 @@ func (l *loader) begin(prior []byte) (err error) {
 // inherits reports whether the initial margins depend on the job's statistics. See inherited.
 func (l *loader) inherits() bool { return len(l.forest.Statistics) > 0 && l.setup.Statistics != nil }
 
-// learnStatistics computes the statistics from the result of the tallying round.
+// rulesForRanges returns the rules with which each range computes the statistics of its own features, so that not every
+// trainer has to compute all. It returns nil if the trainers must: because only they have the statistics of the earlier
+// model, or because the job has several fits. Such a job is small, and the bins of all fits would be many times as
+// large as the tallies.
+func (l *loader) rulesForRanges() *statisticsRules {
+	if l.inherits() || len(l.setup.Folds) > 1 {
+		return nil
+	}
+	return l.setup.statisticsRules()
+}
+
+// learnStatistics gets the statistics from the result of the tallying round.
 func (l *loader) learnStatistics(tallied *report) error {
-	t, err := newStatistics(l.setup, tallied.tallies, l.forest)
+	t, err := newStatistics(l.setup, tallied, l.forest)
 	if err != nil {
 		return err
 	}

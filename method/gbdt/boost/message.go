@@ -30,6 +30,7 @@ type task struct {
 	limits   limits
 	columns  rangeColumns
 	requests []request
+	rules    *statisticsRules // in a tallying round, unless the range is to report its tallies themselves
 }
 
 // maxIntegers is more than any round sums, and keeps a malformed task from taking all memory.
@@ -62,9 +63,11 @@ type leaf struct {
 type report struct {
 	candidates []candidate // the best split of each requested node, in the order of the requests
 	values     []float64   // the sums of a totaling round, or a result for each leaf in a renewing or searching round
-	tallies    []tally     // the totals of a tallying round
-	// edges has the bin edges of each statistic. Trainers choose them from the tallies. They are that round's entry in the
-	// log, so that Assemble need not choose them again, while the tallies stay on the ranges that have summed them.
+	// A tallying round gives one of these for each feature with statistics: its totals, or what follows from them.
+	tallies  []tally
+	computed []computedStatistics
+	// edges has the bin edges of each statistic. They are the tallying round's entry in the log, so that they are chosen
+	// only once, while the tallies stay on the ranges that have summed them.
 	edges [][]float32
 }
 
@@ -95,6 +98,9 @@ func (t *task) code(c *stats.Codec) {
 	c.Require(t.phase >= 0 && t.phase < phaseCount)
 	stats.CodeInts(c, &t.integers)
 	c.Require(t.integers >= 0 && t.integers <= maxIntegers)
+	if t.phase == tallying {
+		codeRules(c, &t.rules)
+	}
 	if t.phase != splitting {
 		return
 	}
@@ -133,20 +139,27 @@ func (r *report) code(c *stats.Codec) {
 		stats.CodeInts(c, &x.sides[0].gradient, &x.sides[1].gradient)
 		stats.CodeInts(c, &x.sides[0].packed, &x.sides[1].packed)
 	})
-	if len(r.tallies)+len(r.edges) > 0 || c.Decoding() && !c.Complete() { // other reports end here
+	if r.features()+len(r.edges) > 0 || c.Decoding() && !c.Complete() { // other reports end here
 		stats.CodeList(c, &r.tallies, func(t *tally) { t.code(c) })
-		stats.CodeList(c, &r.edges, func(edges *[]float32) {
-			stats.CodeList(c, edges, func(x *float32) { *x = float32(c.Float(float64(*x))) })
-		})
+		codeEdges(c, &r.edges)
+	}
+	if len(r.computed) > 0 || c.Decoding() && !c.Complete() {
+		stats.CodeList(c, &r.computed, func(x *computedStatistics) { x.code(c) })
 	}
 }
 
-// encode returns the encoded report. Tallies can have many megabytes, so it makes room for them first.
+// features returns the number of features of which the report has a tally or statistics.
+func (r *report) features() int { return len(r.tallies) + len(r.computed) }
+
+// encode returns the encoded report. Tallies and statistics can have many megabytes, so it makes room for them first.
 func (r *report) encode() []byte {
 	const others = 1 << 10 // usually enough for a tally's header, or for the edges of a statistic
 	size := 0
 	for _, t := range r.tallies {
 		size += len(t.data) + others
+	}
+	for _, x := range r.computed {
+		size += x.bytes() + others*(1+len(x.edges))
 	}
 	c := stats.NewEncoder(make([]byte, 0, size+others*len(r.edges)))
 	r.code(c)
@@ -154,7 +167,7 @@ func (r *report) encode() []byte {
 }
 
 // merge keeps, for each node, the better of r's candidate and that in another range's report. It also
-// adds that range's tallies.
+// adds that range's tallies and statistics.
 func (r *report) merge(o *report) error {
 	if len(r.candidates) != len(o.candidates) {
 		return errMalformed
@@ -166,7 +179,15 @@ func (r *report) merge(o *report) error {
 	}
 	r.tallies = append(r.tallies, o.tallies...)
 	slices.SortFunc(r.tallies, func(a, b tally) int { return cmp.Compare(a.index, b.index) })
+	r.computed = append(r.computed, o.computed...)
+	slices.SortFunc(r.computed, func(a, b computedStatistics) int { return cmp.Compare(a.index, b.index) })
 	return nil
+}
+
+func codeEdges(c *stats.Codec, all *[][]float32) {
+	stats.CodeList(c, all, func(edges *[]float32) {
+		stats.CodeList(c, edges, func(x *float32) { *x = float32(c.Float(float64(*x))) })
+	})
 }
 
 func codeFloats(c *stats.Codec, values ...*float64) {

@@ -35,7 +35,9 @@ func readGroupHeader(data []byte) groupHeader {
 
 func (h groupHeader) write(dst []byte) {
 	binary.LittleEndian.PutUint64(dst, h.present)
-	dst[8], dst[9], dst[10] = h.gradientBits, h.excessBits, h.rowBits
+	dst[8] = h.gradientBits
+	dst[9] = h.excessBits
+	dst[10] = h.rowBits
 }
 
 func (h groupHeader) binBytes() int {
@@ -70,13 +72,15 @@ func (r *request) meanHessian(histogram []int64, columns []column) uint64 {
 // pack appends the packed form of some columns of a histogram in this scale to dst. mean is its meanHessian.
 func (f *scale) pack(dst []byte, histogram []int64, mean uint64) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, mean)
-	at, groupWords := len(dst), groupBins*binWords(f.long)
+	at := len(dst)
+	groupWords := groupBins * binWords(f.long)
 	most := (len(histogram)/groupWords+1)*groupHeaderBytes + 8*len(histogram) + packedPadding
 	dst = slices.Grow(dst, most)[:at+most]
 	var short shortFormat
 	for group := range slices.Chunk(histogram, groupWords) {
 		var h groupHeader
-		if fields := dst[at+groupHeaderBytes:]; f.long {
+		fields := dst[at+groupHeaderBytes:]
+		if f.long {
 			h = packLong(fields, buffer.View[longBin](group), int64(mean))
 		} else {
 			h = f.describeShort(buffer.View[sums](group), mean)
@@ -95,7 +99,8 @@ func describe(bins []sums) (present, gradients, packed uint64) {
 	i, present, gradients, packed := simdDescribe(bins)
 	for ; i < len(bins); i++ {
 		bin := bins[i]
-		gradients, packed = gradients|magnitude(bin.gradient), packed|bin.packed
+		gradients |= magnitude(bin.gradient)
+		packed |= bin.packed
 		present |= (bin.packed | -bin.packed) >> 63 << (i & 63)
 	}
 	return present, gradients, packed
@@ -135,31 +140,41 @@ type shortFormat struct {
 
 func (x *shortFormat) set(f *scale, h groupHeader, mean uint64) {
 	x.binBytes = h.binBytes()
-	x.shift, x.gradientBits, x.excessBits = uint8(f.shift), h.gradientBits, h.excessBits
-	x.gradientBias, x.excessBias = biasOf(h.gradientBits), biasOf(h.excessBits)
-	x.gradientMask, x.restMask = maskOf(h.gradientBits), maskOf(h.excessBits+h.rowBits)
+	x.shift = uint8(f.shift)
+	x.gradientBits = h.gradientBits
+	x.excessBits = h.excessBits
+	x.gradientBias = biasOf(h.gradientBits)
+	x.excessBias = biasOf(h.excessBits)
+	x.gradientMask = maskOf(h.gradientBits)
+	x.restMask = maskOf(h.excessBits + h.rowBits)
 	x.gap = 1<<f.shift + mean - 1<<h.excessBits
-	x.restPlace, x.highPlace = 1<<h.gradientBits, 1<<(64-h.gradientBits)
+	x.restPlace = 1 << h.gradientBits
+	x.highPlace = 1 << (64 - h.gradientBits)
 }
 
 // pack writes the bins that are present to dst.
 func (x *shortFormat) pack(dst []byte, present uint64, bins []sums) {
-	for at := 0; present != 0; at, present = at+x.binBytes, present&(present-1) {
-		bin, words := bins[bits.TrailingZeros64(present)], (*[16]byte)(dst[at:at+16])
+	for at := 0; present != 0; present &= present - 1 {
+		bin := bins[bits.TrailingZeros64(present)]
+		words := (*[16]byte)(dst[at : at+16])
 		high, low := bits.Mul64(bin.packed-bin.packed>>(x.shift&63)*x.gap+x.excessBias, x.restPlace)
 		binary.LittleEndian.PutUint64(words[:], low+uint64(bin.gradient)+x.gradientBias)
 		binary.LittleEndian.PutUint64(words[8:], high)
+		at += x.binBytes
 	}
 }
 
 // add adds what pack has written to the bins that are present.
 func (x *shortFormat) add(bins []sums, present uint64, data []byte) {
-	for at := 0; present != 0; at, present = at+x.binBytes, present&(present-1) {
-		bin, words := &bins[bits.TrailingZeros64(present)], (*[16]byte)(data[at:at+16])
-		low, high := binary.LittleEndian.Uint64(words[:]), binary.LittleEndian.Uint64(words[8:])
+	for at := 0; present != 0; present &= present - 1 {
+		bin := &bins[bits.TrailingZeros64(present)]
+		words := (*[16]byte)(data[at : at+16])
+		low := binary.LittleEndian.Uint64(words[:])
+		high := binary.LittleEndian.Uint64(words[8:])
 		rest := (low>>(x.gradientBits&63) | high*x.highPlace) & x.restMask
 		bin.gradient += int64(low&x.gradientMask - x.gradientBias)
 		bin.packed += rest + rest>>(x.excessBits&63)*x.gap - x.excessBias
+		at += x.binBytes
 	}
 }
 
@@ -176,13 +191,17 @@ func packLong(dst []byte, bins []longBin, mean int64) groupHeader {
 		present = 2*present + uint64(-bin.rows)>>63
 	}
 	h := groupHeader{present, wholeBytes(gradients | 1), wholeBytes(excesses), wholeBytes(rows)}
-	second, third, step := int(h.gradientBits/8), int(h.gradientBits/8+h.excessBits/8), h.binBytes()
-	gradientBias, excessBias := biasOf(h.gradientBits), biasOf(h.excessBits)
-	for at := 0; present != 0; at, present = at+step, present&(present-1) {
+	second := int(h.gradientBits / 8)
+	third := int(h.gradientBits/8 + h.excessBits/8)
+	step := h.binBytes()
+	gradientBias := biasOf(h.gradientBits)
+	excessBias := biasOf(h.excessBits)
+	for at := 0; present != 0; present &= present - 1 {
 		bin := bins[bits.TrailingZeros64(present)]
 		binary.LittleEndian.PutUint64(dst[at:], uint64(bin.gradient)+gradientBias)
 		binary.LittleEndian.PutUint64(dst[at+second:], uint64(bin.hessian-bin.rows*mean)+excessBias)
 		binary.LittleEndian.PutUint64(dst[at+third:], uint64(bin.rows))
+		at += step
 	}
 	return h
 }
@@ -208,10 +227,12 @@ func (f *scale) addPacked(histogram []int64, data []byte) {
 	if len(data) == 0 {
 		return
 	}
-	mean, data := binary.LittleEndian.Uint64(data), data[meanBytes:]
+	mean := binary.LittleEndian.Uint64(data)
+	data = data[meanBytes:]
 	var short shortFormat
 	for at := 0; len(data) > packedPadding; at += groupBins * binWords(f.long) {
-		h, fields := readGroupHeader(data), data[groupHeaderBytes:]
+		h := readGroupHeader(data)
+		fields := data[groupHeaderBytes:]
 		if f.long {
 			addLong(buffer.View[longBin](histogram[at:]), h, fields, int64(mean))
 		} else {
@@ -223,14 +244,21 @@ func (f *scale) addPacked(histogram []int64, data []byte) {
 }
 
 func addLong(bins []longBin, h groupHeader, data []byte, mean int64) {
-	second, third, step := int(h.gradientBits/8), int(h.gradientBits/8+h.excessBits/8), h.binBytes()
-	gradientMask, excessMask, rowMask := maskOf(h.gradientBits), maskOf(h.excessBits), maskOf(h.rowBits)
-	gradientBias, excessBias := biasOf(h.gradientBits), biasOf(h.excessBits)
-	for at, present := 0, h.present; present != 0; at, present = at+step, present&(present-1) {
+	second := int(h.gradientBits / 8)
+	third := int(h.gradientBits/8 + h.excessBits/8)
+	step := h.binBytes()
+	gradientMask := maskOf(h.gradientBits)
+	excessMask := maskOf(h.excessBits)
+	rowMask := maskOf(h.rowBits)
+	gradientBias := biasOf(h.gradientBits)
+	excessBias := biasOf(h.excessBits)
+	at := 0
+	for present := h.present; present != 0; present &= present - 1 {
 		bin := &bins[bits.TrailingZeros64(present)]
 		rows := int64(binary.LittleEndian.Uint64(data[at+third:]) & rowMask)
 		bin.gradient += int64(binary.LittleEndian.Uint64(data[at:])&gradientMask - gradientBias)
 		bin.hessian += int64(binary.LittleEndian.Uint64(data[at+second:])&excessMask-excessBias) + rows*mean
 		bin.rows += rows
+		at += step
 	}
 }

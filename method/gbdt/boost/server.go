@@ -12,18 +12,20 @@ import (
 	"parley/ps"
 )
 
-// server is the state of a range. It implements ps.PackedState, ps.ResultState and ps.PriorState.
+// server is the state of a range. It implements ps.PackedState, ps.ResultState, ps.ResumptionState and
+// ps.PriorState.
 type server struct {
 	job   *job.Job
 	keys  int
 	first bool
 
-	report, previous []byte             // the encoded reports of the last round and of the one before
-	histograms       map[nodeID][]int64 // the histogram of each leaf of the growing trees, over the range's columns
-	history          history            // only the first range keeps it
-	tallied          []byte             // the report on the tallying round, which has the tallies of the range's features
-	result           []float32          // what Result has returned since the last round, or nil
-	validation       string             // see Validation
+	report, previous   []byte             // the encoded reports of the last round and of the one before
+	histograms         map[nodeID][]int64 // the histogram of each leaf of the growing trees, over the range's columns
+	history            history            // only the first range keeps it
+	tallied            []byte             // an encoded report with the tallies of the range's features
+	rules              *statisticsRules   // for their statistics, or nil unless the range computes these
+	result, resumption []float32          // what Result and Resumption have returned since the last round, or nil
+	validation         string             // see Validation
 
 	free      [][]int64
 	allocated int64
@@ -125,7 +127,7 @@ func (s *server) Apply(sum *ps.Push) {
 	case splitting:
 		r.candidates = s.search(t, &c)
 	case tallying:
-		r.tallies = mergeTallies(c.summaries)
+		r = s.tally(c.summaries, t.rules)
 	case searching:
 		r.values = buffer.Map(buffer.View[slopes](c.integers), func(leaf slopes) float64 { return leaf.minimum() })
 	case renewing:
@@ -140,10 +142,24 @@ func (s *server) Apply(sum *ps.Push) {
 		s.history.log = append(s.history.log, bytes.Clone(c.entry))
 		s.allocated += int64(len(c.entry))
 	}
-	s.previous, s.report, s.result = s.report, r.encode(), nil
-	if len(r.tallies) > 0 {
-		s.tallied, s.allocated = s.report, s.allocated+int64(len(s.report))
+	s.previous = s.report
+	s.report = r.encode()
+	s.forgetResults()
+}
+
+// tally sums and keeps the tallies of the range's features, and returns the report on them. rules may be nil.
+func (s *server) tally(encoded []byte, rules *statisticsRules) report {
+	r := report{tallies: mergeTallies(encoded)}
+	if len(r.tallies) == 0 {
+		return r
 	}
+	s.tallied = r.encode()
+	s.allocated += int64(len(s.tallied))
+	s.rules = rules
+	if rules == nil {
+		return r
+	}
+	return rules.compute(r.tallies, forTraining)
 }
 
 var searchers = sync.Pool{New: func() any { return new(searcher) }}

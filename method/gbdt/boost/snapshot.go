@@ -25,10 +25,11 @@ func (h *history) code(c *stats.Codec) {
 	stats.CodeList(c, &h.log, func(entry *[]byte) { *entry = c.Bytes(*entry) })
 }
 
-// resultReader returns the Result of a range.
+// resultReader returns the Result or the Resumption of a range.
 type resultReader = func(param.RangeID) ([]float32, error)
 
-// readHistory reads the history from the first range. It also returns that range's report on the tallying round.
+// readHistory reads the history from the first range. It also returns that range's report on its features with
+// statistics.
 func readHistory(read resultReader, id param.RangeID) (h history, tallied []byte, err error) {
 	result, err := read(id)
 	if err != nil {
@@ -39,9 +40,9 @@ func readHistory(read resultReader, id param.RangeID) (h history, tallied []byte
 	return h, tallied, decode(data, h.code)
 }
 
-// readTraining reads the history, and the tallies from all ranges if the job has some. They are read at the same time,
-// since all trainers may be asking for them, and would otherwise wait for one server after the other.
-func readTraining(read resultReader, ranges int) (h history, tallies []tally, err error) {
+// readTraining reads the history, and merges the reports of all ranges on their features with statistics. They are read
+// at the same time, since all trainers may be asking for them, and would otherwise wait for one server after the other.
+func readTraining(read resultReader, ranges int) (h history, tallied report, err error) {
 	reports := make([]report, ranges)
 	group := panics.NewGroup()
 	for id := range reports {
@@ -60,30 +61,58 @@ func readTraining(read resultReader, ranges int) (h history, tallies []tally, er
 	for id := 1; id < ranges && err == nil; id++ {
 		err = reports[0].merge(&reports[id])
 	}
-	return h, reports[0].tallies, err
+	return h, reports[0], err
 }
 
-// Result implements ps.ResultState. It returns a section with the encoded history, which is empty except on the first
-// range, and one with the range's report on the tallying round. Trainers send a round's merged report only with
-// the next round, so the first range appends its own last report instead. At the end of an epoch the two are equal, since
-// only the first range reports on a totaling round.
-//
-// All trainers ask for it at the same time, so they share one copy.
+// Result implements ps.ResultState. It is what Assemble needs: the history, and the values of the range's statistics if
+// it computes them, or else their tallies. All trainers ask for it at the same time, so they share one copy.
 func (s *server) Result() []float32 {
+	if s.rules == nil {
+		return s.Resumption()
+	}
 	if s.result == nil {
-		h := s.history
-		if s.first {
-			h.log = append(slices.Clip(h.log), s.report)
+		var r report
+		if decode(s.tallied, r.code) != nil {
+			return nil // which its reader rejects
 		}
-		s.result = appendSection(appendSection(nil, encode(h.code)), s.tallied)
+		r = s.rules.compute(r.tallies, forModel)
+		s.result = s.withHistory(r.encode())
 	}
 	return s.result
+}
+
+// Resumption implements ps.ResumptionState. It has the history and the tallies. The range does not keep the bins that
+// it has computed from these, since that would double its checkpoints.
+func (s *server) Resumption() []float32 {
+	if s.resumption == nil {
+		s.resumption = s.withHistory(s.tallied)
+	}
+	return s.resumption
+}
+
+// withHistory returns a section with the encoded history, which is empty except on the first range, and one with an
+// encoded report. Trainers send a round's merged report only with the next round, so the first range appends its own
+// last report instead. At the end of an epoch the two are equal, since only the first range reports on a totaling
+// round.
+func (s *server) withHistory(report []byte) []float32 {
+	h := s.history
+	if s.first {
+		h.log = append(slices.Clip(h.log), s.report)
+	}
+	return appendSection(appendSection(nil, encode(h.code)), report)
+}
+
+// forgetResults must follow every change of what Result and Resumption return.
+func (s *server) forgetResults() {
+	s.result = nil
+	s.resumption = nil
 }
 
 // SetPrior implements ps.PriorState.
 func (s *server) SetPrior(tail []float32) {
 	if s.first {
-		s.history.prior, s.result = bytes.Clone(buffer.View[byte](tail)), nil
+		s.history.prior = bytes.Clone(buffer.View[byte](tail))
+		s.forgetResults()
 	}
 }
 
@@ -101,6 +130,9 @@ func (s *server) code(c *stats.Codec) {
 	if len(s.tallied) > 0 || c.Decoding() && !c.Complete() {
 		s.tallied = c.Bytes(s.tallied)
 	}
+	if s.rules != nil || c.Decoding() && !c.Complete() {
+		codeRules(c, &s.rules)
+	}
 }
 
 // Save implements ps.State.
@@ -111,7 +143,8 @@ func (s *server) Save(to *ps.Snapshot) {
 // Load implements ps.State.
 func (s *server) Load(from *ps.Snapshot) error {
 	data, _, _ := cutSection(from.Memory)
-	s.allocated, s.result = int64(len(data)), nil
+	s.allocated = int64(len(data))
+	s.forgetResults()
 	err := decode(bytes.Clone(data), s.code)
 	// Up to release 0.5.0 the tallies went into the log, one round after the ranges had reported them.
 	if last := new(report); err == nil && decode(s.report, last.code) == nil && len(last.tallies) > 0 {

@@ -3,13 +3,9 @@ package boost
 import (
 	"math"
 	"slices"
-	"sync/atomic"
 
 	"parley/internal/linalg"
-	"parley/internal/linalg/buffer"
-	"parley/internal/linalg/parallel"
 	"parley/internal/param"
-	"parley/method/gbdt"
 	"parley/trainer"
 )
 
@@ -105,123 +101,70 @@ func (t *categorySums) eachTile(views []view, visit func(first, n int, values []
 	}
 }
 
-// statistics has a job's statistics, in the order of setup.Features. It is immutable.
-type statistics struct {
-	*setup
-	tallies []tally // for each of setup.Statistics.Features
-	// sums has the dense form of the first tallies, which is five times as large. That of the first feature gives the
-	// sizes of the folds, and only a warm start, which looks up the categories of single rows, needs the others.
-	sums  []categorySums
+// featureStatistics computes the statistics of one feature, and their bins.
+type featureStatistics struct {
+	categorySums
+	rules *statisticsRules
 	count float64               // of all rows
 	views [][categoryCells]view // by fit, and by the fold of the rows
-	// Only training needs the bin edges of each statistic, and the bins of each fit. chooseBins sets them.
-	edges [][]float32
-	bins  [][][]uint8  // by fit and statistic; see binTables
-	books [][]codebook // by fit and bundle
-
-	earlier []inherited // in a warm start, the statistics of the earlier model
 }
 
-// newStatistics returns the statistics of the ranges' tallies. earlier is the forest of setup.initial.
-func newStatistics(s *setup, tallies []tally, earlier *gbdt.Forest) (*statistics, error) {
-	if len(tallies) != len(s.Statistics.Features) {
-		return nil, errMalformed
+// expand converts the total tally of a feature to floats, in memory from buffers. It reports whether the tally is
+// well-formed.
+func (r *statisticsRules) expand(t *tally, buffers *trainer.BufferPool[float32]) (*featureStatistics, bool) {
+	if t.width != len(r.bins) || t.cells%categoryCells != 0 {
+		return nil, false
 	}
-	kept := 1
-	if len(earlier.Statistics) > 0 {
-		kept = len(tallies)
+	f := &featureStatistics{categorySums: categorySums{t.width, buffers.Get(t.cells * t.width)}, rules: r}
+	clear(f.cells)
+	units := make([]float64, t.width)
+	for j := range units {
+		units[j] = termUnit(j, r.residual)
 	}
-	t := &statistics{setup: s, tallies: tallies, sums: make([]categorySums, kept)}
-	valid := make([]bool, kept)
-	var buffers trainer.BufferPool[float32]
-	parallel.Do(kept, 20*s.tallyWords(), func(i int) { t.sums[i], valid[i] = s.sumsOf(i, &tallies[i], &buffers) })
-	if slices.Contains(valid, false) {
-		return nil, errMalformed
+	if !addTally(f.cells, t, units) {
+		return nil, false
 	}
-	t.chooseViews()
-	t.inherit(earlier)
-	return t, nil
+	f.chooseViews()
+	return f, true
 }
 
-// eachFeature visits the sums of all features, several at a time. The sums are valid only during their visit, since
-// the next feature reuses their memory.
-func (t *statistics) eachFeature(visit func(i int, sums *categorySums)) error {
-	var buffers trainer.BufferPool[float32]
-	var malformed atomic.Bool
-	parallel.Do(len(t.tallies), 40*t.tallyWords(), func(i int) {
-		if i < len(t.sums) {
-			visit(i, &t.sums[i])
-			return
-		}
-		sums, ok := t.sumsOf(i, &t.tallies[i], &buffers)
-		if !ok {
-			malformed.Store(true)
-			return
-		}
-		visit(i, &sums)
-		buffers.Put(sums.cells)
-	})
-	if malformed.Load() {
-		return errMalformed
-	}
-	return nil
-}
-
-// chooseBins keeps the edges that the job has recorded, if there are any. An earlier release may have chosen others.
-func (t *statistics) chooseBins(recorded [][]float32) error {
-	n := len(t.tallies) * t.width()
-	isRecorded := len(recorded) == n
-	if t.edges = recorded; !isRecorded {
-		t.edges = make([][]float32, n)
-	}
-	t.bins = make([][][]uint8, len(t.Folds))
-	for fit := range t.bins {
-		t.bins[fit] = make([][]uint8, n)
-	}
-	return t.eachFeature(func(i int, sums *categorySums) {
-		if !isRecorded {
-			t.chooseEdges(i, sums)
-		}
-		for fit, tables := range t.bins {
-			copy(tables[i*sums.width:], t.binTables(i, sums, fit))
-		}
-	})
-}
-
-func (t *statistics) chooseViews() {
-	var counts [categoryCells]float64 // every feature has all rows, so the first one gives the size of each fold
-	for category := range t.sums[0].categories() {
+// chooseViews sets count and views from the sums.
+func (f *featureStatistics) chooseViews() {
+	var counts [categoryCells]float64
+	for category := range f.categories() {
 		for fold := 1; fold < categoryCells; fold++ {
-			counts[fold] += float64(t.sums[0].cell(category, fold)[0])
+			counts[fold] += float64(f.cell(category, fold)[0])
 		}
 	}
-	t.count = linalg.Sum(counts[:])
-	t.views = make([][categoryCells]view, len(t.Folds))
-	for fit, validating := range t.Folds {
+	f.count = linalg.Sum(counts[:])
+	f.views = make([][categoryCells]view, len(f.rules.folds))
+	for fit, validating := range f.rules.folds {
 		for own := range categoryCells {
-			v, seen := &t.views[fit][own], 0.0
+			v := &f.views[fit][own]
+			seen := 0.0
 			for fold := 1; fold < categoryCells; fold++ {
-				if own == 0 || fold != own && fold != validating && (fold > own || !t.Statistics.ByTime) {
-					v.folds, seen = append(v.folds, fold), seen+counts[fold]
+				if own == 0 || fold != own && fold != validating && (fold > own || !f.rules.byTime) {
+					v.folds = append(v.folds, fold)
+					seen += counts[fold]
 				}
 			}
-			v.scale = float32(t.count / positive(seen))
+			v.scale = float32(f.count / positive(seen))
 		}
 	}
 }
 
-// chooseEdges chooses equal-frequency bins for the statistics of feature i, from the values that the training rows see.
+// chooseEdges chooses equal-frequency bins for the statistics, from the values that the training rows see.
 // It samples those at equal steps along the rows of all categories. Statistics that are only noise get a single bin,
 // since trees would waste splits on them.
-func (t *statistics) chooseEdges(i int, sums *categorySums) {
+func (f *featureStatistics) chooseEdges() [][]float32 {
 	const sampleRows = 1 << 14
-	samples, tests := make([][]float32, sums.width), make([]correlationTest, 2*len(t.Bias))
+	samples, tests := make([][]float32, f.width), make([]correlationTest, 2*(f.width-1))
 	var means correlationTest // of all outputs together
-	step, passed := positive(t.count)/min(sampleRows, float64(t.Rows)), 0.0
-	sums.eachTile(t.views[0][:], func(first, n int, values []tile) {
+	step, passed := positive(f.count)/min(sampleRows, float64(f.rules.rows)), 0.0
+	f.eachTile(f.views[0][:], func(first, n int, values []tile) {
 		for at := range n {
 			for fold := 1; fold < categoryCells; fold++ {
-				own := sums.cell(first+at, fold)
+				own := f.cell(first+at, fold)
 				if own[0] <= 0 {
 					continue
 				}
@@ -230,7 +173,7 @@ func (t *statistics) chooseEdges(i int, sums *categorySums) {
 					tests[2*j-1].add(float64(values[j][fold][at]), float64(own[0]), float64(own[j]))
 					means.add(float64(values[j][fold][at]), float64(own[0]), float64(own[j]))
 				}
-				// Only malformed tallies, in which the features have different numbers of rows, reach the limit.
+				// Only malformed tallies, in which some counts are negative, reach the limit.
 				for passed += float64(own[0]); passed > step/2 && len(samples[0]) < 2*sampleRows; passed -= step {
 					for j := range values {
 						samples[j] = append(samples[j], values[j][fold][at])
@@ -239,17 +182,18 @@ func (t *statistics) chooseEdges(i int, sums *categorySums) {
 			}
 		}
 	})
+	edges := make([][]float32, f.width)
 	// The residuals of some output must be correlated with the count or the mean that their rows see. With few
 	// categories the test is cautious, but they have bins of their own.
 	// A negative correlation with the mean is no effect of the category. Its rows compete, as those of a race do for one
 	// win, so the other rows would give a row's label away, which they cannot do for a new race.
 	if !slices.ContainsFunc(tests, correlationTest.isSignificant) || means.isSignificant() && means.score() < 0 {
-		return
+		return edges
 	}
 	for j, sample := range samples {
-		at := i*len(samples) + j
-		t.edges[at] = edgesOf(countValues(sample, len(sample)), t.Features[t.firstStatistic()+at].StatisticBins)
+		edges[j] = edgesOf(countValues(sample, len(sample)), f.rules.bins[j])
 	}
+	return edges
 }
 
 // correlationTest is a score test for a correlation between a value x and the residuals, over groups of rows that share
@@ -277,16 +221,16 @@ func (c correlationTest) isSignificant() bool {
 	return score*score > variances*(c.xxrr-float64(2*m*c.xrr)+float64(m*m*c.rr))
 }
 
-// binTables returns the bins of the statistics of feature i, for the rows of a fit. The first index is the statistic,
+// binTables returns the bins of the statistics with some edges, for the rows of a fit. The first index is the statistic,
 // and the second is category·categoryCells + fold.
-func (t *statistics) binTables(i int, sums *categorySums, fit int) [][]uint8 {
-	tables, indexes := make([][]uint8, sums.width), make([]*edgeIndex, sums.width)
+func (f *featureStatistics) binTables(edges [][]float32, fit int) [][]uint8 {
+	tables, indexes := make([][]uint8, f.width), make([]*edgeIndex, f.width)
 	for j := range tables {
-		tables[j] = make([]uint8, sums.categories()*categoryCells)
-		indexes[j] = newEdgeIndex(t.edges[i*sums.width+j], sums.width)
+		tables[j] = make([]uint8, f.categories()*categoryCells)
+		indexes[j] = newEdgeIndex(edges[j], f.width)
 	}
 	var keys, bins [tileCategories * categoryCells]uint32
-	sums.eachTile(t.views[fit][:], func(first, n int, values []tile) {
+	f.eachTile(f.views[fit][:], func(first, n int, values []tile) {
 		for j, index := range indexes {
 			for fold := range categoryCells {
 				for at, x := range values[j][fold][:n] {
@@ -299,34 +243,16 @@ func (t *statistics) binTables(i int, sums *categorySums, fit int) [][]uint8 {
 	return tables
 }
 
-// save adds the statistics of all rows to a forest, behind the earlier ones of each feature, and renumbers those in its
-// trees. It returns the gbdt.Node.Statistic of each new statistic.
-func (t *statistics) save(forest *gbdt.Forest) (numbers []int32, err error) {
-	added := make([]gbdt.Statistic, len(t.tallies)*t.width())
-	err = t.eachFeature(func(i int, sums *categorySums) {
-		own := added[i*sums.width:][:sums.width]
-		for j := range own {
-			own[j] = gbdt.Statistic{Feature: int32(t.Statistics.Features[i]), Values: make([]float32, sums.categories())}
+// values returns the statistics of all rows, which the saved model has. They are indexed by statistic and category.
+func (f *featureStatistics) values() [][]float32 {
+	all := make([][]float32, f.width)
+	for j := range all {
+		all[j] = make([]float32, f.categories())
+	}
+	f.eachTile(f.views[0][:1], func(first, n int, values []tile) {
+		for j := range values {
+			copy(all[j][first:], values[j][0][:n])
 		}
-		sums.eachTile(t.views[0][:1], func(first, n int, values []tile) {
-			for j := range values {
-				copy(own[j].Values[first:], values[j][0][:n])
-			}
-		})
 	})
-	if err != nil {
-		return nil, err
-	}
-	all := slices.Concat(forest.Statistics, added)
-	order := buffer.Sequence[int](len(all))
-	slices.SortStableFunc(order, func(a, b int) int { return int(all[a].Feature - all[b].Feature) })
-	numbers, forest.Statistics = make([]int32, 1+len(all)), nil
-	for _, i := range order {
-		forest.Statistics = append(forest.Statistics, all[i])
-		numbers[1+i] = int32(len(forest.Statistics))
-	}
-	for n := range forest.Splits {
-		n.Statistic = numbers[n.Statistic]
-	}
-	return numbers[len(numbers)-len(added):], nil
+	return all
 }

@@ -49,7 +49,7 @@ func (a *audit) addStatistics(result *trained) {
 	if a.statistics = make([][]float32, len(s.Folds)); s.Statistics == nil {
 		return
 	}
-	t, err := newStatistics(s, result.booster.tallied.tallies, new(gbdt.Forest))
+	t, err := newStatistics(s, &result.booster.tallied, new(gbdt.Forest))
 	check(a.t, err)
 	check(a.t, t.chooseBins(nil))
 	if !slices.EqualFunc(t.edges, result.booster.tallied.edges, slices.Equal) {
@@ -64,7 +64,7 @@ func (a *audit) addStatistics(result *trained) {
 	}
 	for i, feature := range s.Statistics.Features {
 		f, width := &a.naive.features[feature], s.width()
-		sums, _ := s.sumsOf(i, &t.tallies[i], new(trainer.BufferPool[float32]))
+		sums, _ := s.statisticsRules().expand(&t.tallies[i], new(trainer.BufferPool[float32]))
 		for category := range f.categories + 1 {
 			var saved []float32
 			for _, x := range result.Forest().Statistics[i*width:][:width] {
@@ -80,7 +80,7 @@ func (a *audit) addStatistics(result *trained) {
 					own = 0
 				}
 				dst := a.statistics[fit][row*len(t.edges)+i*width:]
-				sums.statistics(dst, int(category), make([]float32, width), &t.views[fit][own])
+				sums.statistics(dst, int(category), make([]float32, width), &sums.views[fit][own])
 				compare(dst, a.naiveStatistics(feature, category, func(i int) bool {
 					fold := int(a.folds[i])
 					return own == 0 || fold != own && fold != validating && (fold > own || !s.Statistics.ByTime)
@@ -169,7 +169,7 @@ func TestWarmStartCountsEveryRowOnce(t *testing.T) {
 
 // Each fold has one row of the category, whose residual is the number of the fold. The rows are those of fold 1.
 func TestEarlierTreesSeeNoMoreRowsThanTheirJobHad(t *testing.T) {
-	x := inherited{sums: &categorySums{width: 2, cells: []float32{0, 0, 1, 1, 1, 2, 1, 3, 1, 4, 1, 5}}}
+	x := inherited{sums: &featureStatistics{categorySums: categorySums{2, []float32{0, 0, 1, 1, 1, 2, 1, 3, 1, 4, 1, 5}}}}
 	for earlierRows, want := range map[float32][]float32{5: {5, 14.0 / 5}, 2: {2, 5.0 / 3}} {
 		got := []float32{earlierRows, 9}
 		if x.recompute(got, 0, make([]float32, 2), view{folds: []int{2, 3, 4, 5}, scale: 1.25}); !slices.Equal(got, want) {
@@ -213,12 +213,11 @@ func TestStatisticsOfCompetingRowsGetNoBins(t *testing.T) {
 				}
 			}
 		}
-		s := &statistics{sums: []categorySums{sums}, edges: make([][]float32, 2), setup: &setup{Rows: categories * param.Parts,
-			Bias: []float32{0}, Folds: []int{0}, Statistics: &statisticsSetup{Features: []int{0}},
-			Features: []binning{{}, {StatisticBins: 32}, {StatisticBins: 32}}}}
-		s.chooseViews()
-		if s.chooseEdges(0, &sums); compete != (len(s.edges[1]) == 0) {
-			t.Errorf("if the rows compete (%v), the mean has the edges %v", compete, s.edges[1])
+		rules := &statisticsRules{rows: categories * param.Parts, folds: []int{0}, bins: []int{32, 32}}
+		f := &featureStatistics{categorySums: sums, rules: rules}
+		f.chooseViews()
+		if edges := f.chooseEdges(); compete != (len(edges[1]) == 0) {
+			t.Errorf("if the rows compete (%v), the mean has the edges %v", compete, edges[1])
 		}
 	}
 }
@@ -290,9 +289,10 @@ func TestEachFeatureGetsItsOwnSums(t *testing.T) {
 		own.set(sums)
 		tallies = append(tallies, own)
 	}
-	all, err := newStatistics(s, tallies, new(gbdt.Forest))
+	s.Features = append(s.Features, make([]binning, features*s.width())...)
+	all, err := newStatistics(s, &report{tallies: tallies}, new(gbdt.Forest))
 	check(t, err)
-	check(t, all.eachFeature(func(i int, sums *categorySums) {
+	check(t, all.eachFeature(func(i int, sums *featureStatistics) {
 		if !slices.Equal(sums.cells, want[i]) {
 			t.Errorf("feature %d has the sums of another", i)
 		}
@@ -323,7 +323,7 @@ func TestMalformedTalliesAreRejected(t *testing.T) {
 		t.Error("tallies that together are too large are accepted")
 	}
 	s := setupOf(newProblem(t, recipe{loss: "mse", features: "k"}).plan.Train)
-	if _, err := newStatistics(s, []tally{good}, new(gbdt.Forest)); param.KindOf(err) != param.Corrupt {
+	if _, err := newStatistics(s, &report{tallies: []tally{good}}, new(gbdt.Forest)); param.KindOf(err) != param.Corrupt {
 		t.Errorf("the tally of another feature gives the error %v", err)
 	}
 }
@@ -360,7 +360,7 @@ func FuzzTallies(f *testing.F) {
 		}
 		_, left.Change, _ = s.Join(&left, &right)
 		s.Apply(&left)
-		b, err := replay([][]byte{p.plan.Train.Prepared, s.report}, nil)
+		b, err := replay([][]byte{p.plan.Train.Prepared, s.report}, report{})
 		if err == nil {
 			l := &loader{setup: b.setup, forest: new(gbdt.Forest), encoder: newEncoder(b.setup, p.plan.Train.Columns)}
 			err = l.learnStatistics(&b.tallied)

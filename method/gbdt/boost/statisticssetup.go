@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"parley/internal/feature"
+	"parley/internal/linalg"
+	"parley/internal/numeric/stats"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
 	"parley/method/gbdt"
@@ -20,15 +22,56 @@ type statisticsSetup struct {
 	ByTime bool `json:",omitempty"`
 }
 
+// statisticsRules is the part of a setup that turns the tally of a feature into statistics. Ranges have no setup, so they
+// get this with the task of the tallying round.
+type statisticsRules struct {
+	rows     int64   // setup.Rows
+	folds    []int   // setup.Folds
+	byTime   bool    // statisticsSetup.ByTime
+	residual float64 // statisticsSetup.Residual
+	bins     []int   // the most bins of each statistic of a feature, which are the same for all features
+}
+
+func (s *setup) statisticsRules() *statisticsRules {
+	r := &statisticsRules{rows: s.Rows, folds: s.Folds, byTime: s.Statistics.ByTime, residual: s.Statistics.Residual}
+	for _, statistic := range s.Features[s.firstStatistic():][:s.width()] {
+		r.bins = append(r.bins, statistic.StatisticBins)
+	}
+	return r
+}
+
+// codeRules codes rules that may be nil.
+func codeRules(c *stats.Codec, rules **statisticsRules) {
+	if !c.Flag(*rules != nil) {
+		return
+	}
+	if c.Decoding() {
+		*rules = new(statisticsRules)
+	}
+	r := *rules
+	stats.CodeInts(c, &r.rows)
+	stats.CodeList(c, &r.folds, func(fold *int) { stats.CodeInts(c, fold) })
+	codeFlags(c, &r.byTime)
+	codeFloats(c, &r.residual)
+	stats.CodeList(c, &r.bins, func(bins *int) {
+		stats.CodeInts(c, bins)
+		c.Require(*bins > 1 && *bins <= byteBins)
+	})
+	c.Require(r.rows > 0 && len(r.folds) == 1 && linalg.FiniteScalar(r.residual) && len(r.bins) > 1)
+}
+
+// mostStatisticOutputs is the most classes with which a job has statistics. Each class needs one, which takes too long
+// with more.
+const mostStatisticOutputs = 16
+
 // featuresWithStatistics returns the categorical features that have many values, in ascending order.
 func featuresWithStatistics(spans []feature.Span, outputs int, rows int64) (chosen []int) {
-	// Sets serve few categories well, and also those that fit into a byte and have manyRows rows on average. Each class
-	// needs a statistic, which takes too long with many classes.
-	const fewest, manyRows, mostOutputs = 9, 200, 16
+	// Sets serve few categories well, and also those that fit into a byte and have manyRows rows on average.
+	const fewest, manyRows = 9, 200
 	size := func(i int) int { return int(spans[i].End - spans[i].First) }
 	for i, span := range spans {
 		many := size(i) >= byteBins || size(i) >= fewest && rows < int64(manyRows*size(i))
-		if many && !span.Numeric && !span.Product && span.Order == nil && outputs <= mostOutputs {
+		if many && !span.Numeric && !span.Product && span.Order == nil && outputs <= mostStatisticOutputs {
 			chosen = append(chosen, i)
 		}
 	}

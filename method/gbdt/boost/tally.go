@@ -55,12 +55,12 @@ const (
 	maxTerm  = 1 << 30
 )
 
-// unit returns the size of a step of term j, in the units of categorySums.
-func (s *statisticsSetup) unit(j int) float64 {
+// termUnit returns the size of a step of term j, in the units of categorySums. residual is statisticsSetup.Residual.
+func termUnit(j int, residual float64) float64 {
 	if j == 0 {
 		return 1.0 / termOne
 	}
-	return s.Residual / termOne
+	return residual / termOne
 }
 
 // quantize stores a row's terms in fixed point.
@@ -68,7 +68,7 @@ func (s *statisticsSetup) quantize(dst []int32, terms []float64) {
 	for j, x := range terms {
 		// A term is NaN only if the loss is not finite, which the first tree reports.
 		if dst[j] = 0; !math.IsNaN(x) {
-			dst[j] = int32(math.RoundToEven(max(-maxTerm, min(x/(s.Typical*s.unit(j)), maxTerm))))
+			dst[j] = int32(math.RoundToEven(max(-maxTerm, min(x/(s.Typical*termUnit(j, s.Residual)), maxTerm))))
 		}
 	}
 }
@@ -85,7 +85,10 @@ type tally struct {
 }
 
 func (t *tally) code(c *stats.Codec) {
-	const widths = 1 << 8 // the countShift shares an integer with the width, and is 0 in the checkpoints of release 0.6.0
+	// The countShift shares an integer with the width, so that it is 0 in the checkpoints of release 0.6.0, which have
+	// only the width. That is below widths, since only jobs of up to mostStatisticOutputs outputs have statistics.
+	const widths = 1 << 8
+	const _ uint = widths - (2 + mostStatisticOutputs) // does not compile if a width could reach widths
 	format := t.countShift*widths + t.width
 	stats.CodeInts(c, &t.index, &t.cells, &format)
 	t.countShift, t.width = format/widths, format%widths
@@ -250,20 +253,4 @@ func mergeTallies(encoded []byte) []tally {
 		return nil
 	}
 	return totals
-}
-
-// sumsOf converts the total tally of feature s.Statistics.Features[i] to floats, in memory from buffers. It reports
-// whether the tally is well-formed.
-func (s *setup) sumsOf(i int, t *tally, buffers *trainer.BufferPool[float32]) (categorySums, bool) {
-	want := s.emptyTally(i)
-	if t.index != i || t.cells != want.cells || t.width != want.width {
-		return categorySums{}, false
-	}
-	sums := categorySums{t.width, buffers.Get(t.cells * t.width)}
-	clear(sums.cells)
-	units := make([]float64, t.width)
-	for j := range units {
-		units[j] = s.Statistics.unit(j)
-	}
-	return sums, addTally(sums.cells, t, units)
 }

@@ -67,7 +67,7 @@ func (w *workers) start(ctx context.Context) error {
 	var h history
 	var err error
 	if w.Plan.Job.Model.Init != "" {
-		if h, _, err = readHistory(w.results(ctx), 0); err != nil {
+		if h, _, err = readHistory(w.resumption(ctx), 0); err != nil {
 			return err
 		}
 	}
@@ -93,8 +93,8 @@ func (w *workers) requireForTrees(s *setup) error {
 	return memory.Require(splitBytes*trees*leaves, purpose, "use model.kind softmax, or lower model.trees or model.leaves")
 }
 
-func (w *workers) results(ctx context.Context) resultReader {
-	return func(id param.RangeID) ([]float32, error) { return w.host.Config().Servers.Result(ctx, id) }
+func (w *workers) resumption(ctx context.Context) resultReader {
+	return func(id param.RangeID) ([]float32, error) { return w.host.Config().Servers.Resumption(ctx, id) }
 }
 
 // Resume implements trainer.TeamContributor. It replays the log unless the booster is in this round or the one before.
@@ -103,10 +103,10 @@ func (w *workers) Resume(a trainer.Assignment) (err error) {
 		return nil
 	}
 	log := [][]byte{w.Plan.Train.Prepared}
-	var tallies []tally
+	var tallied report
 	if w.Round > 0 {
 		var h history
-		if h, tallies, err = readTraining(w.results(a.Context()), len(w.Plan.Ranges)); err != nil {
+		if h, tallied, err = readTraining(w.resumption(a.Context()), len(w.Plan.Ranges)); err != nil {
 			return err
 		}
 		if param.Round(len(h.log)) <= w.Round {
@@ -114,7 +114,7 @@ func (w *workers) Resume(a trainer.Assignment) (err error) {
 		}
 		log = h.log[:w.Round]
 	}
-	a.Compute(func() { w.booster, err = replay(log, tallies) })
+	a.Compute(func() { w.booster, err = replay(log, tallied) })
 	if err != nil {
 		return err
 	}
@@ -141,8 +141,8 @@ func (w *workers) Read(front *trainer.Worker) (done bool, err error) {
 			return false, fmt.Errorf("range %d: %w", i, err)
 		}
 	}
-	var entry []byte // that of a tallying round has the bin edges, which are not known yet
-	if len(reports[0].tallies) == 0 {
+	var entry []byte // that of a tallying round has only the bin edges, which contribution adds
+	if w.booster.phase != tallying {
 		entry = reports[0].encode()
 	}
 	for i, t := range reports[0].tallies { // they are slices of the responses, whose memory is reused
@@ -159,11 +159,13 @@ func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error
 
 // ContributeTeam implements trainer.TeamContributor.
 func (w *workers) ContributeTeam(team []trainer.Assignment) (c *trainer.Contribution, err error) {
-	if w.booster.tallied.tallies != nil && w.loader.statistics.Load() == nil {
-		if team[0].Compute(func() { err = w.loader.learnStatistics(&w.booster.tallied) }); err != nil {
+	if w.booster.tallied.features() > 0 && w.loader.statistics.Load() == nil {
+		team[0].Compute(func() { err = w.loader.learnStatistics(&w.booster.tallied) })
+		if err != nil {
 			return nil, err
 		}
 	}
+	w.booster.tallied = report{} // the loader has all that training needs of it
 	members, err := w.rowsOf(team)
 	if err != nil {
 		return nil, err
@@ -359,6 +361,9 @@ func (w *workers) contribution(team []trainer.Assignment, rows *workerRows, summ
 func (w *workers) messages(message contribution, tallies [][]byte) [][]float32 {
 	b, parts := w.booster, make([][]float32, len(w.Plan.Ranges))
 	t := task{phase: b.phase, limits: b.limits, requests: b.requests}
+	if b.phase == tallying {
+		t.rules = w.loader.rulesForRanges()
+	}
 	for i := range parts {
 		t.columns = w.columns[i]
 		t.integers = len(message.integers) + len(b.requests)*t.histogramWords()

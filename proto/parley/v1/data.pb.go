@@ -187,6 +187,7 @@ type ReadRequest struct {
 	// In place of offsets, if hi is not 0: the columns with the keys from lo up to hi that the range holds. All others are 0.
 	Lo            uint64 `protobuf:"varint,5,opt,name=lo,proto3" json:"lo,omitempty"`
 	Hi            uint64 `protobuf:"varint,6,opt,name=hi,proto3" json:"hi,omitempty"`
+	Resumption    bool   `protobuf:"varint,7,opt,name=resumption,proto3" json:"resumption,omitempty"` // in place of weights: what a trainer needs to join the running job (ps.ResumptionState)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -261,6 +262,13 @@ func (x *ReadRequest) GetHi() uint64 {
 		return x.Hi
 	}
 	return 0
+}
+
+func (x *ReadRequest) GetResumption() bool {
+	if x != nil {
+		return x.Resumption
+	}
+	return false
 }
 
 type ReadReply struct {
@@ -420,14 +428,17 @@ const file_parley_v1_data_proto_rawDesc = "" +
 	"\acompute\x18\x03 \x01(\x03R\acompute\x12\x12\n" +
 	"\x04push\x18\x04 \x01(\x03R\x04push\x12\x12\n" +
 	"\x04wait\x18\x05 \x01(\x03R\x04wait\x12\x12\n" +
-	"\x04pull\x18\x06 \x01(\x03R\x04pull\"\x87\x01\n" +
+	"\x04pull\x18\x06 \x01(\x03R\x04pull\"\xa7\x01\n" +
 	"\vReadRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05range\x18\x02 \x01(\rR\x05range\x12\x18\n" +
 	"\aoffsets\x18\x03 \x03(\aR\aoffsets\x12\x16\n" +
 	"\x06result\x18\x04 \x01(\bR\x06result\x12\x0e\n" +
 	"\x02lo\x18\x05 \x01(\x04R\x02lo\x12\x0e\n" +
-	"\x02hi\x18\x06 \x01(\x04R\x02hi\"\x7f\n" +
+	"\x02hi\x18\x06 \x01(\x04R\x02hi\x12\x1e\n" +
+	"\n" +
+	"resumption\x18\a \x01(\bR\n" +
+	"resumption\"\x7f\n" +
 	"\tReadReply\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x18\n" +
 	"\aweights\x18\x02 \x01(\fR\aweights\x12\x18\n" +
