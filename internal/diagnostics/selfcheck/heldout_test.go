@@ -22,6 +22,20 @@ func classified(rows int, p float64) *metric.Summary {
 	return s
 }
 
+// memorized is a summary of 1,000 rows, of which some are positive. Each row's own class is nearly certain.
+func memorized(positives int) *metric.Summary {
+	const margin = 7
+	s := metric.NewSummary(1000)
+	loss := math.Log1p(math.Exp(-margin))
+	for range positives {
+		s.AddClassified([]float64{margin}, []float64{loss}, []bool{true}, nil)
+	}
+	for range 1000 - positives {
+		s.AddClassified([]float64{-margin}, []float64{loss}, []bool{false}, nil)
+	}
+	return s
+}
+
 // predicted is a summary of the labels mean ± 1, with two predictions that alternate independently of them.
 func predicted(rows int, mean float32, a, b float64) *metric.Summary {
 	s := metric.NewSummary(1000)
@@ -85,6 +99,8 @@ func TestTrainedNull(t *testing.T) {
 }
 
 func TestWorseThanNullNeedsEvidence(t *testing.T) {
+	nearMean := metric.NewSummary(1000)
+	nearMean.AddMeans([]float64{0.5, -0.5}, []float32{0.1, -0.1}, nil)
 	for _, c := range []struct {
 		name                  string
 		first, train, holdout *metric.Summary
@@ -92,10 +108,15 @@ func TestWorseThanNullNeedsEvidence(t *testing.T) {
 	}{
 		{"a constant on later rows", nil, predicted(1000, 0, 0, 0), predicted(1000, 3, 0, 0), false},
 		{"the same with a refit", predicted(1000, 0, 0, 0), predicted(1000, 1.5, 1.5, 1.5), predicted(1000, 3, 0, 0), false},
-		{"few rows", nil, leaving(0.5), predicted(60, 0, -0.5, 0.5), false},
+		{"few rows", nil, leaving(0.5), predicted(12, 0, -0.5, 0.5), false},
+		{"few rows and a small gain", nil, leaving(0.98), predicted(60, 0, -0.3, 0.3), false},
+		{"few rows near the mean", nil, leaving(0.2), nearMean, false},
+		{"a memorized rare class", nil, memorized(10), rare(0.005), true},
+		{"a memorized rare class, and a useful model", nil, memorized(10), memorized(5), false},
+		{"a sample without the rare class", nil, memorized(0), rare(0.001), true},
 		{"many rows", nil, leaving(0.5), predicted(600, 0, -0.5, 0.5), true},
 	} {
-		r := &Result{Plan: &plan.Plan{Job: parsed(t, ""), Train: &plan.Manifest{}}, FirstTrain: c.first,
+		r := &Result{Plan: &plan.Plan{Job: parsed(t, ""), Train: &plan.Manifest{}, TrainRows: 2000}, FirstTrain: c.first,
 			Summaries: summaries{plan.SetTrain: c.train, plan.SetHoldout: c.holdout}}
 		if got := worseThanNull(r, c.train); (got != nil) != c.want {
 			t.Errorf("%s: %v", c.name, got)

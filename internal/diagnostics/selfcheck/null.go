@@ -71,10 +71,16 @@ func nullOf(p *plan.Plan, set plan.Set, s *metric.Summary) (c nullComparison, ok
 // trainedNull is nullOf for rows that the model has not seen, and a null model that has not seen them either: its constant
 // is that of the training rows. The noise includes two standard errors of the difference between the two losses. As for a
 // log-likelihood ratio, its variance in a row is twice the dispersion times what the model has gained in training.
+//
+// That gain is also what the rows should show, so the noise is counted from it, and not from 0. Otherwise a model would
+// be allowed to fall further behind the null model the more it overfits, most of all if a class is rare.
 func trainedNull(p *plan.Plan, set plan.Set, s, train *metric.Summary) (nullComparison, bool) {
 	c, ok := nullOf(p, set, s)
 	fitted, _ := nullOf(p, plan.SetTrain, train)
-	c.noise = max(c.noise, 2*math.Sqrt(2*c.unit*max(0, fitted.gain())/float64(s.Rows)))
+	expected := max(0, fitted.gain())
+	dispersion := max(c.unit, fitted.unit) // a few rows may have nearly equal labels by chance
+	c.noise = max(c.noise, 2*math.Sqrt(2*dispersion*expected/float64(s.Rows))) - expected
+	own := c.loss
 	share, trained, shift := s.LabelSum/s.Weight, train.LabelSum/train.Weight, s.Mean-train.Mean
 	switch {
 	case s.Custom.Rows > 0: // its null model is that of training already
@@ -93,6 +99,11 @@ func trainedNull(p *plan.Plan, set plan.Set, s, train *metric.Summary) (nullComp
 		c.loss = 2 - c.loss
 	case s.Kind == metric.Multiclass && ok && classShares(p, plan.SetTrain, train) != nil:
 		c.loss = crossEntropy(classShares(p, set, s), classShares(p, plan.SetTrain, train))
+	}
+	// Only a sample of the training rows may have been measured. If that lacks a rare class or event, its constant has an
+	// infinite loss, which no model could exceed.
+	if train.Rows < p.TrainRows && !linalg.FiniteScalar(c.loss) {
+		c.loss = own
 	}
 	return c, ok
 }
