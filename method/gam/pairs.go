@@ -16,6 +16,9 @@ const maxPaired = 64
 // makes a pair look promising merely because it is alone in one of its cells.
 const maxRowChiSquare = 9
 
+// maxBins limits the bins of a pairFeature. Further categories share the last one.
+const maxBins = 32
+
 // pairFeature is a feature that can be in pairs. To screen candidate pairs quickly, its values are grouped into a few
 // bins.
 type pairFeature struct {
@@ -33,12 +36,12 @@ type pair struct {
 
 // newPairFeature bins the rows by their places on an axis. Ordered nodes are merged into bins of about equal weight.
 func newPairFeature(a *basis.Axis, axis int, places []basis.Place) *pairFeature {
-	const orderedBins, otherBins = 8, 32
+	const orderedBins = 8
 	f, bins, before := &pairFeature{axis: axis, bins: make([]uint8, len(places))}, make([]uint8, a.Nodes()+1), float32(0)
 	for node := range a.Nodes() {
 		switch {
 		case node >= a.Chain():
-			f.count = min(f.count+1, otherBins)
+			f.count = min(f.count+1, maxBins)
 		case a.Chain() <= orderedBins || node == 0 || f.count < orderedBins && before+a.Shares[node]/2 > float32(f.count)/orderedBins:
 			f.count++
 			f.ordered++
@@ -128,45 +131,58 @@ func (f *fit) effectSizes() map[uint32]float64 {
 // of a table, where each addition waits for the previous one. Those of different tables overlap.
 const pairsAtOnce = 4
 
-// sumBins returns a table for each of up to pairsAtOnce pairs, with the sums of the rows by the bins of its features.
-func sumBins(pairs []*pair, rows [][2]float64) (tables [pairsAtOnce][][2]float64) {
-	var outer, inner [pairsAtOnce][]uint8
-	var widths [pairsAtOnce]int
-	for k := range tables {
-		p := pairs[k%len(pairs)]
-		tables[k], outer[k], inner[k], widths[k] = make([][2]float64, p.a.count*p.b.count), p.a.bins, p.b.bins, p.b.count
-	}
-	var cells [pairsAtOnce][batchRows]uint16
-	for first := 0; first < len(rows); first += batchRows {
-		some := rows[first:min(first+batchRows, len(rows))]
-		for k := range cells {
-			numberCells(cells[k][:len(some)], outer[k][first:], inner[k][first:], widths[k])
+// batches divides pairs into runs of up to pairsAtOnce that have the same second feature. It returns where each run
+// begins, and then the number of pairs.
+func batches(pairs []*pair) (bounds []int) {
+	first := 0
+	for i, p := range pairs {
+		if i == 0 || i-first == pairsAtOnce || p.b != pairs[first].b {
+			first = i
+			bounds = append(bounds, i)
 		}
-		addToFour(&tables, &cells, some)
+	}
+	return append(bounds, len(pairs))
+}
+
+// binSums has the sums of a batch of pairs: by the bin of their common second feature, by pair, and by the bin of its
+// first feature. The spare cell keeps the tables from competing for the same sets of the cache.
+type binSums [maxBins][pairsAtOnce][maxBins + 1][2]float64
+
+// sumBins returns a table for each pair of a batch, with the sums of the rows by the bins of its features.
+func sumBins(pairs []*pair, rows [][2]float64) (tables [][][2]float64) {
+	var sums binSums
+	first := func(k int) []uint8 { return pairs[k%len(pairs)].a.bins }
+	sums.add(rows, pairs[0].b.bins, first(0), first(1), first(2), first(3))
+	for k, p := range pairs {
+		table := make([][2]float64, 0, p.a.count*p.b.count)
+		for i := range p.a.count {
+			for j := range p.b.count {
+				table = append(table, sums[j][k][i])
+			}
+		}
+		tables = append(tables, table)
 	}
 	return tables
 }
 
-// numberCells and addToFour are not inlined, so that their variables stay in registers.
+// add is not inlined, so that its variables stay in registers. The remainders change no bin, but spare the checks of
+// the indexes.
 //
 //go:noinline
-func numberCells(cells []uint16, outer, inner []uint8, width int) {
-	outer, inner = outer[:len(cells)], inner[:len(cells)]
-	for i := range cells {
-		cells[i] = uint16(outer[i])*uint16(width) + uint16(inner[i])
-	}
-}
-
-//go:noinline
-func addToFour(tables *[pairsAtOnce][][2]float64, cells *[pairsAtOnce][batchRows]uint16, rows [][2]float64) {
-	t0, t1, t2, t3 := tables[0], tables[1], tables[2], tables[3]
-	for i := range rows[:min(len(rows), batchRows)] {
+func (s *binSums) add(rows [][2]float64, second, a, b, c, d []uint8) {
+	n := len(rows)
+	second, a, b, c, d = second[:n], a[:n], b[:n], c[:n], d[:n]
+	for i := range rows {
 		g, h := rows[i][0], rows[i][1]
-		a, b, c, d := &t0[cells[0][i]], &t1[cells[1][i]], &t2[cells[2][i]], &t3[cells[3][i]]
-		a[0], a[1] = a[0]+g, a[1]+h
-		b[0], b[1] = b[0]+g, b[1]+h
-		c[0], c[1] = c[0]+g, c[1]+h
-		d[0], d[1] = d[0]+g, d[1]+h
+		own := &s[second[i]%maxBins]
+		add := func(cell *[2]float64) {
+			cell[0] += g
+			cell[1] += h
+		}
+		add(&own[0][a[i]%maxBins])
+		add(&own[1][b[i]%maxBins])
+		add(&own[2][c[i]%maxBins])
+		add(&own[3][d[i]%maxBins])
 	}
 }
 
@@ -234,6 +250,7 @@ type proposal struct {
 // per output.
 func (f *fit) screen(pairs []*pair, each int) (all []proposal) {
 	rows := make([][2]float64, f.rows())
+	bounds := batches(pairs)
 	for k, o := range f.outputs {
 		f.derive(k)
 		for i, g := range f.gradients {
@@ -243,7 +260,8 @@ func (f *fit) screen(pairs []*pair, each int) (all []proposal) {
 			}
 		}
 		own := make([]proposal, len(pairs))
-		parallel.Spans(len(pairs), pairsAtOnce, len(pairs)*len(rows), func(lo, hi int) {
+		parallel.Do(len(bounds)-1, len(pairs)*len(rows), func(batch int) {
+			lo, hi := bounds[batch], bounds[batch+1]
 			tables := sumBins(pairs[lo:hi], rows)
 			for i := lo; i < hi; i++ {
 				if !slices.ContainsFunc(o.terms, func(t *term) bool { return t.pair == pairs[i] }) {

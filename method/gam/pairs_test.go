@@ -8,7 +8,7 @@ import (
 
 func TestBinsOfSeveralPairsAreThoseOfEach(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	for _, n := range []int{1, batchRows, 3*batchRows + 5} {
+	for _, n := range []int{1, 1000} {
 		rows := make([][2]float64, n)
 		for i := range rows {
 			rows[i] = [2]float64{r.NormFloat64(), r.Float64()}
@@ -20,19 +20,27 @@ func TestBinsOfSeveralPairsAreThoseOfEach(t *testing.T) {
 			}
 			return f
 		}
+		var features []*pairFeature
 		var pairs []*pair
-		for _, counts := range [pairsAtOnce][2]int{{32, 32}, {1, 8}, {9, 2}, {5, 31}} {
-			pairs = append(pairs, &pair{a: feature(counts[0]), b: feature(counts[1])})
-			tables := sumBins(pairs, rows)
-			for k, p := range pairs {
-				want := make([][2]float64, p.a.count*p.b.count)
-				for i, row := range rows {
-					cell := &want[int(p.a.bins[i])*p.b.count+int(p.b.bins[i])]
-					cell[0], cell[1] = cell[0]+row[0], cell[1]+row[1]
-				}
-				if !slices.Equal(tables[k], want) {
-					t.Errorf("%d rows: pair %d of %d has other sums", n, k, len(pairs))
-				}
+		for _, count := range []int{maxBins, 1, 9, 2, maxBins, 5, 31} {
+			b := feature(count)
+			for _, a := range features {
+				pairs = append(pairs, &pair{a: a, b: b})
+			}
+			features = append(features, b)
+		}
+		var tables [][][2]float64
+		for bounds := batches(pairs); len(bounds) > 1; bounds = bounds[1:] {
+			tables = append(tables, sumBins(pairs[bounds[0]:bounds[1]], rows)...)
+		}
+		for k, p := range pairs {
+			want := make([][2]float64, p.a.count*p.b.count)
+			for i, row := range rows {
+				cell := &want[int(p.a.bins[i])*p.b.count+int(p.b.bins[i])]
+				cell[0], cell[1] = cell[0]+row[0], cell[1]+row[1]
+			}
+			if !slices.Equal(tables[k], want) {
+				t.Errorf("%d rows: pair %d of %d has other sums", n, k, len(pairs))
 			}
 		}
 	}
