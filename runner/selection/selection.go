@@ -27,6 +27,7 @@ type Space struct {
 	Phrases   []string   // those of the Documents and Titles for which pairs of words are affordable
 	Codes     []string   // columns of integers that behave like categories
 	Crosses   [][]string // combinations of categories, which may include Codes
+	CrossGain float64    // the share of the label's remaining variance that the Crosses explain in the screening
 
 	Rows      int     // of the sample that the trials use
 	Doublings int     // how often the sample would have to double to be as large as the training data
@@ -69,6 +70,9 @@ type TrialResult struct {
 	Error    string  // why the variant cannot be trained
 	// TrainingLoss is the log loss or the mean squared error of the other folds, or 0 if it is not known.
 	TrainingLoss float64
+	// Pairs has the two columns, sorted, of each pair of categorical features in which an additive model gives most rows
+	// a cell of their own categories.
+	Pairs [][]string
 }
 
 // Trainer trains variants on a sample of the training rows.

@@ -25,6 +25,7 @@ type simulated struct {
 	trees        int                // that a trial keeps, at most; 80 by default
 	levels       map[job.Family]float64
 	trainingLoss float64
+	pairs        [][]string // of every fit
 	refuse       job.Family
 	err          error
 	calls        [][2][]Trial // the arguments of Train
@@ -57,7 +58,7 @@ func (s *simulated) fit(v job.Variant, fold int) (TrialResult, error) {
 	if err != nil {
 		return TrialResult{}, err
 	}
-	fit := TrialResult{Job: j, Trees: min(cmp.Or(s.trees, 80), j.Model.Trees), TrainingLoss: s.trainingLoss}
+	fit := TrialResult{Job: j, Trees: min(cmp.Or(s.trees, 80), j.Model.Trees), TrainingLoss: s.trainingLoss, Pairs: s.pairs}
 	if j.Run.Stop == nil {
 		fit.Trees = j.Model.Trees
 	} else if s.trees > j.Model.Trees {

@@ -81,7 +81,9 @@ func (s *search) bestTrees(additive *entry) *entry {
 	if within(reach) || s.isUnfinished(best) {
 		best = s.refineTrees(s.enlarge(best))
 	}
-	best = s.challenge(best, s.addCrosses)
+	if !s.hasPairsForCrosses(additive) || within(reachOfScreening*s.CrossGain) {
+		best = s.challenge(best, s.addCrosses)
+	}
 	if s.Years >= HolidayYears && s.isLarge() && within(reachOfCrosses) {
 		best = s.challenge(best, func(v *job.Variant) { v.Days = true })
 	}
@@ -92,6 +94,24 @@ func (s *search) bestTrees(additive *entry) *entry {
 		}
 	}
 	return best
+}
+
+// reachOfScreening is the most that trees are expected to gain from crosses, as a multiple of Space.CrossGain. The
+// screening underrates them, since it has fewer rows than a trial, and predicts each only from those before it.
+const reachOfScreening = 3
+
+// hasPairsForCrosses reports whether an additive model, which may be nil, already has all that search.addCrosses would
+// give it. Otherwise the trees try the crosses even if they cannot win, since that shows whether it should try them too.
+func (s *search) hasPairsForCrosses(additive *entry) bool {
+	if additive == nil || !slices.Equal(additive.Codes, s.Codes) {
+		return false
+	}
+	for _, cross := range s.Crosses {
+		if !slices.ContainsFunc(additive.fits[0].Pairs, func(pair []string) bool { return slices.Equal(pair, cross) }) {
+			return false
+		}
+	}
+	return true
 }
 
 // ignoreLevel gives up early stopping for a forecast whose first trial has ended soon, because further trees would miss

@@ -1,6 +1,7 @@
 package selection
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -67,6 +68,30 @@ func TestForecastIsNotStoppedByItsLevel(t *testing.T) {
 		}
 		if named, err := ChooseTrees(t.Context(), space, "mse", nil, trainer); err != nil || (named != nil) != (level > 0) {
 			t.Errorf("level %v: named trees have the candidates %+v (%v)", level, named, err)
+		}
+	}
+}
+
+func TestCrossesAreLeftOutOnlyIfNoModelCanUseThem(t *testing.T) {
+	ab, bc := []string{"a", "b"}, []string{"b", "c"}
+	for name, c := range map[string]struct {
+		pairs [][]string
+		codes []string // which the additive model does better without
+		gain  float64
+		tried bool
+	}{
+		"the additive model has them": {pairs: [][]string{bc, ab}, gain: 0.01},
+		"it lacks one":                {pairs: [][]string{ab}, gain: 0.01, tried: true},
+		"it lacks the codes":          {pairs: [][]string{bc, ab}, codes: []string{"d"}, gain: 0.01, tried: true},
+		"trees may catch up":          {pairs: [][]string{bc, ab}, gain: 0.2, tried: true},
+	} {
+		space := Space{Rows: 10_000, Doublings: 6, Outputs: 1, Losses: []string{""}, Codes: c.codes,
+			Crosses: [][]string{ab, bc}, CrossGain: c.gain}
+		trainer := &simulated{rows: space.Rows, signal: 2, errors: map[string]float64{"gam": 0, "gbdt": 0.5}, pairs: c.pairs}
+		found, err := Choose(t.Context(), space, trainer)
+		tried := slices.ContainsFunc(found.Candidates, func(x job.Candidate) bool { return x.Crosses != nil })
+		if err != nil || tried != c.tried {
+			t.Errorf("%s: the crosses are tried: %t, error %v", name, tried, err)
 		}
 	}
 }

@@ -84,7 +84,10 @@ func (d *jobDraft) propose(space *selection.Space, all *trialSample, crosses boo
 	if crosses && d.canListFeatures() {
 		singles = slices.DeleteFunc(singles, func(g *grouping) bool { return g.columns == nil })
 		growth := all.scale * float64(len(all.rows)) / float64(len(t.rows))
-		space.Crosses = s.crosses(singles[:min(len(singles), crossedColumns)], int(mostCombinations/growth))
+		for _, g := range s.crosses(singles[:min(len(singles), crossedColumns)], int(mostCombinations/growth)) {
+			space.Crosses = append(space.Crosses, g.columns)
+			space.CrossGain += g.gain
+		}
 	}
 }
 
@@ -163,7 +166,7 @@ func byBins(s *screening, numbers []float64, bins int) *grouping {
 
 // crosses returns the best combinations of some categorical columns that have at most mostGroups groups. The candidates
 // are all pairs, each chosen combination with one more column, and all columns together, which finds repeated rows.
-func (s *screening) crosses(singles []*grouping, mostGroups int) (crosses [][]string) {
+func (s *screening) crosses(singles []*grouping, mostGroups int) (crosses []*grouping) {
 	var open []*grouping
 	var seen [][]string
 	extend := func(a *grouping) {
@@ -199,7 +202,7 @@ func (s *screening) crosses(singles []*grouping, mostGroups int) (crosses [][]st
 			break
 		}
 		s.choose(best)
-		crosses = append(crosses, best.columns)
+		crosses = append(crosses, best)
 		for _, g := range open {
 			s.measure(g)
 		}
