@@ -82,6 +82,4 @@ const (
 	Markers       DataBehavior = 9 // a few texts such as #DIV/0! among many numbers or times are missing values
 	LabelCase     DataBehavior = 9 // labels that differ only in case stay apart if the features of their rows differ
 	DigitClasses  DataBehavior = 9 // a few numbers among more names of classes are names too
-
-	RareClassLeaves DataBehavior = 9 // a given number of trees gets fewer leaves by default if a class is rare
 )

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/linalg"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
@@ -46,27 +45,6 @@ var presets = []preset{
 	{math.MaxInt64, 255, 20, 255, 1, 0.1, 1, 0.8},
 }
 
-func presetFor(rows int64) preset {
-	return presets[slices.IndexFunc(presets, func(x preset) bool { return rows <= x.rows })]
-}
-
-// rareClassRows returns the training rows of the rarer of two classes, if that class is rare and no validation chooses
-// the number of trees. Otherwise it returns 0.
-func rareClassRows(p *plan.Plan) int64 {
-	// A more frequent class has a row in every leaf of the default model.min_rows, on average.
-	const rareShare = 0.05
-	j, rows := p.Job, p.Train.LabelRows()
-	validates := isAuto(j, "model.trees") || j.Run.Stop != nil || j.ChosenEpochs() > 0
-	if validates || j.Model.RowLoss().Labels != objective.TwoClasses || len(rows) != 2 {
-		return 0
-	}
-	rare := slices.Min(rows)
-	if !j.Data.Rules.Has(compat.RareClassLeaves) || float64(rare) >= rareShare*float64(rows[0]+rows[1]) {
-		return 0
-	}
-	return rare
-}
-
 // newSetup chooses the hyperparameters that the job leaves out. sample is a sample of the training rows.
 func newSetup(p *plan.Plan, sample *batch.CSR, features int) *setup {
 	// With this few features, every tree gets them all, since leaving one out would lose too much information.
@@ -79,7 +57,7 @@ func newSetup(p *plan.Plan, sample *batch.CSR, features int) *setup {
 	} else if j.ChosenEpochs() > 0 {
 		rows = j.Refitted.Rows
 	}
-	auto := presetFor(rows)
+	auto := presets[slices.IndexFunc(presets, func(x preset) bool { return rows <= x.rows })]
 	if features <= fewFeatures {
 		auto.columnFraction = 1
 	}
@@ -88,14 +66,7 @@ func newSetup(p *plan.Plan, sample *batch.CSR, features int) *setup {
 		auto.rate, auto.rowFraction, auto.columnFraction, auto.bins = 0.1, 1, 1, 255
 		auto.minRows = int(max(1, min(20, p.TrainRows/20)))
 	}
-	// Trees with a leaf for every few rows of a rare class memorize these rows, and are soon worse than a constant. The
-	// information of n rows with the share p of a class is n·p·(1-p). Two equal classes have as much in 4·n·p·(1-p) rows,
-	// which is about four times the rows of the rare class.
-	rare := rareClassRows(p)
-	if rare > 0 {
-		auto.leaves = presetFor(4 * rare).leaves
-	}
-	s := &setup{Rows: p.TrainRows, RareRows: rare, Seed: j.Run.Seed, Depth: m.Depth, Bias: nullMargins(p), WeightUnit: medianWeight(sample.Weights),
+	s := &setup{Rows: p.TrainRows, Seed: j.Run.Seed, Depth: m.Depth, Bias: nullMargins(p), WeightUnit: medianWeight(sample.Weights),
 		Trees:          givenOr(j, "model.trees", m.Trees, maxAutoTrees),
 		Leaves:         givenOr(j, "model.leaves", m.Leaves, auto.leaves),
 		Bins:           givenOr(j, "model.bins", m.Bins, auto.bins),

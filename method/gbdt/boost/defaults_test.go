@@ -6,8 +6,6 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/job/compat"
-	"parley/internal/plan"
 	"parley/trainer"
 )
 
@@ -40,33 +38,6 @@ func TestDefaults(t *testing.T) {
 		}
 		if got != c.want {
 			t.Errorf("%d rows have the defaults %+v, want %+v", c.rows, got, c.want)
-		}
-	}
-}
-
-func TestRareClassGetsFewerLeavesUnlessValidationChoosesTheTrees(t *testing.T) {
-	const rows = 100_000
-	for _, c := range []struct {
-		rare  int64
-		keys  string
-		rules compat.DataRules
-		want  int
-	}{
-		{100, "model.trees=60", 9, 8},
-		{4999, "model.trees=60", 9, 24},
-		{5000, "model.trees=60", 9, 48},
-		{100, "model.trees=60 model.leaves=31", 9, 31},
-		{100, "model.trees=60 data.holdout=0.2 run.stop.patience=5", 9, 48},
-		{100, "", 9, 48},
-		{100, "model.trees=60", 8, 48}, // an interrupted job of an earlier release keeps its setup
-	} {
-		p := newProblem(t, recipe{loss: "logistic", features: "b", rows: 50, keys: c.keys})
-		p.given.Data.Rules = c.rules
-		larger := p.plan.For(p.given)
-		larger.TrainRows = rows
-		larger.Train.Labels = []plan.Label{{Value: 0, Rows: c.rare}, {Value: 1, Rows: rows - c.rare}}
-		if got := newSetup(larger, p.all, 1).Leaves; got != c.want {
-			t.Errorf("a class of %d rows with %q gets %d leaves, want %d", c.rare, c.keys, got, c.want)
 		}
 	}
 }

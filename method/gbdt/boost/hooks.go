@@ -125,13 +125,9 @@ func (s *setup) complete(j *job.Job) []choice.Decision {
 		why = fmt.Sprintf("the default for the %d rows of that search", s.Reused.Rows)
 		trees = choice.Reuse("model.trees", s.Trees, s.Reused)
 	}
-	whyLeaves := why
-	if s.RareRows > 0 {
-		whyLeaves = fmt.Sprintf("the default with model.trees for a rare class of %d rows", s.RareRows)
-	}
 	return slices.DeleteFunc([]choice.Decision{
 		trees,
-		choice.Decide("model.leaves", s.Leaves, whyLeaves),
+		choice.Decide("model.leaves", s.Leaves, why),
 		choice.Decide("model.min_rows", m.MinRows, why),
 		choice.Decide("model.bins", m.Bins, why),
 		choice.Decide("model.row_fraction", m.RowFraction, why),

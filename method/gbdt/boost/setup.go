@@ -17,8 +17,6 @@ type setup struct {
 	Bias     []float32 // the initial margin of each output, which is that of the best constant model
 	Rows     int64
 	Seed     uint64
-	// RareRows is the number of rows of a rare class, if the default of Leaves follows from it, and otherwise 0.
-	RareRows int64      `json:",omitempty"`
 	Warm     *warmStart `json:",omitempty"`
 	// Statistics is nil unless some features have statistics. These are the last of Features.
 	Statistics *statisticsSetup `json:",omitempty"`
