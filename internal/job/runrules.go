@@ -5,7 +5,7 @@ import "parley/internal/job/kind"
 // RunRules is the version of this release's training rules: its arithmetic, its division of the work, and the messages
 // of a job. Raise it when any of these changes, and keep no code for the earlier version. Nodes of different versions
 // then never work on the same job, and interrupted jobs are migrated (docs/adr/0050-one-implementation.md).
-const RunRules = 16
+const RunRules = 17
 
 // Run.Rules never selects an algorithm. The methods below say only what the checkpoints of earlier versions mean: which
 // rows and features their parameters belong to, and in which units and layout they are stored. Version 1 is written as 0.
@@ -45,7 +45,7 @@ func (j *Job) SparseCounts() bool {
 // additive models and als up to release 0.6.0.
 func (j *Job) MayHaveShortState() bool {
 	return j.Run.Rules < 3 || j.Run.Rules < 14 && j.Method().Name == "hals" || j.Run.Rules < 15 && j.Method().HasTerms ||
-		j.Run.Rules < 16 && j.Method().Name == "als"
+		j.Run.Rules < 17 && j.Method().Name == "als"
 }
 
 // HasRoughTopics reports whether the job's saved nmf model finds a row's topic weights by coordinate descent alone.
