@@ -63,18 +63,21 @@ func (f *dirStore) Write(ctx context.Context, name string, write func(io.Writer)
 	if err != nil {
 		return err
 	}
-	err = diskspace.Retry(path, func() error { return f.makeDir(filepath.Dir(path)) })
-	if err != nil {
-		return storageError("create a directory for", path, err)
+	if ctx.Err() != nil {
+		return storageError("write", path, context.Cause(ctx))
 	}
 	temp := filepath.Join(filepath.Dir(path), fmt.Sprintf(".%s.%016x%s", filepath.Base(path), rand.Uint64(), temporary))
+	out, err := f.createTemporary(temp, path)
+	if err != nil {
+		return err
+	}
 	renamed := false
 	defer func() { // also if write panics
 		if !renamed {
 			f.disk.remove(temp) // the first error says more
 		}
 	}()
-	if err := f.fill(ctx, temp, write, !isMarker(name)); err != nil {
+	if err := fill(ctx, temp, out, write, !isMarker(name)); err != nil {
 		return storageError("write", path, err)
 	}
 	if err := f.disk.rename(temp, path); err != nil {
@@ -96,16 +99,32 @@ func isMarker(name string) bool {
 	return strings.HasPrefix(name, probePrefix) || strings.HasPrefix(name, ownerPrefix)
 }
 
-// fill writes a new file, and makes its bytes durable if asked to.
-func (f *dirStore) fill(ctx context.Context, temp string, write func(io.Writer) error, durable bool) error {
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
+// createTemporary creates the file temp that is to become path, and its directory. Remove deletes a directory with its
+// last file, so another process may do that between the two steps, which are then repeated.
+func (f *dirStore) createTemporary(temp, path string) (out writableFile, err error) {
+	const attempts = 10
+	for range attempts {
+		action := "create a directory for"
+		err = diskspace.Retry(path, func() error { return f.makeDir(filepath.Dir(path)) })
+		if err == nil {
+			action = "write"
+			out, err = f.disk.create(temp)
+		}
+		if err == nil {
+			return out, nil
+		}
+		wasRemoved := errors.Is(err, fs.ErrNotExist)
+		err = storageError(action, path, err)
+		if !wasRemoved {
+			break
+		}
 	}
-	out, err := f.disk.create(temp)
-	if err != nil {
-		return err
-	}
-	err = write(&contextWriter{ctx, diskspace.NewWriter(temp, out)})
+	return nil, err
+}
+
+// fill writes the new file out, whose name is temp, and closes it. It makes the bytes durable if asked to.
+func fill(ctx context.Context, temp string, out writableFile, write func(io.Writer) error, durable bool) error {
+	err := write(&contextWriter{ctx, diskspace.NewWriter(temp, out)})
 	if err == nil && durable {
 		err = out.Sync()
 	}
@@ -139,6 +158,8 @@ func (f *dirStore) makeDir(dir string) error {
 	}
 	info, found := os.Stat(dir)
 	switch {
+	case errors.Is(err, fs.ErrExist) && found != nil: // it has been removed again
+		return found
 	case found != nil:
 		return err
 	case !info.IsDir():

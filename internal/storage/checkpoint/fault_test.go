@@ -237,3 +237,25 @@ func TestStoppedWrite(t *testing.T) {
 		t.Error(err, left, hidden)
 	}
 }
+
+// pruning removes the directory of the first file that is about to be created, as another process's Remove may.
+type pruning struct {
+	osFileSystem
+	done bool
+}
+
+func (p *pruning) create(name string) (writableFile, error) {
+	if !p.done {
+		p.done = os.Remove(filepath.Dir(name)) == nil
+	}
+	return p.osFileSystem.create(name)
+}
+
+func TestWriteSurvivesTheRemovalOfItsEmptyDirectory(t *testing.T) {
+	disk := new(pruning)
+	s := &dirStore{dir: t.TempDir(), disk: disk}
+	err := s.Write(t.Context(), "locks/a", func(io.Writer) error { return nil })
+	if err != nil || !disk.done {
+		t.Fatalf("the error is %v, and the directory was removed: %t", err, disk.done)
+	}
+}
