@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"parley/internal/job"
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
@@ -275,8 +276,9 @@ func (w *workers) gradients(team []*group) *trainer.Contribution {
 	c := w.contribution(team)
 	c.Loss = total.loss
 	if w.Round == 0 {
-		// Omit the penalty of the initial vectors, whose length is arbitrary.
-		c.Loss -= float64(w.L2 * total.items.trace())
+		if w.Plan.Job.StartingPoint.Use() != job.OnServers { // omit the penalty of random vectors, whose length is arbitrary
+			c.Loss -= float64(w.L2 * total.items.trace())
+		}
 		own := w.itemsOf(team)
 		counts := sumOver(team, func(g *group) []float32 { return g.popularity(own) },
 			func(left, right []float32) []float32 {
