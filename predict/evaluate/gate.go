@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 	"strings"
 
 	"parley/datashard"
@@ -78,16 +79,27 @@ func (g Gate) warningsOf(r *Result) (all []param.Warning) {
 			all = append(all, w)
 		}
 	}
-	if r.Against != nil && len(r.Against.changedInputs) > 0 {
+	if changed := g.changedInputs(r); len(changed) > 0 {
 		all = append(all, param.Warningf(ChangedInputs, "in the rows of the comparison, these columns are empty, or far "+
 			"outside the range that %s was trained on: %s. Check whether they are broken or have another unit, since the "+
-			"comparison then favors the new model", name, strings.Join(r.Against.changedInputs, ", ")))
+			"comparison then favors the new model", name, strings.Join(changed, ", ")))
 	}
 	if r.Against != nil && r.Against.Unreadable > 0 {
 		all = append(all, param.Warningf(NotCompared, "%s cannot read %d of the rows, so they count for neither model: "+
 			"parley evaluate shows why", name, r.Against.Unreadable))
 	}
 	return all
+}
+
+// changedInputs returns the columns that look broken to the current version. The column of data.split.time is not among
+// them, since the rows of a comparison are meant to be later than those of training.
+func (g Gate) changedInputs(r *Result) []string {
+	if r.Against == nil {
+		return nil
+	}
+	split := g.Candidate.Job.Data.Split
+	isSplitTime := func(name string) bool { return split.ByTime() && name == split.Time }
+	return slices.DeleteFunc(slices.Clone(r.Against.changedInputs), isSplitTime)
 }
 
 // evaluate measures the candidate, beside another model unless that is nil.

@@ -218,6 +218,19 @@ func TestChangedInputs(t *testing.T) {
 	}
 }
 
+// TestLaterTimesAreNoChangedInputs: the newest day lies beyond the times of every earlier version.
+func TestLaterTimesAreNoChangedInputs(t *testing.T) {
+	t.Parallel()
+	const features = "data.features=[{numeric: x}, {numeric: at}]"
+	l := newDailyLake(t, 1, 2, 3)
+	l.train(exitDone, "", features, "run.publish.require=rows>0")
+	l.add(9, "part", 2)
+	l.train(exitDone, "", features, "run.publish.require=rows>0")
+	if warnsOf(l.report("m"), "changed_inputs") {
+		t.Error("the column of data.split.time is taken for broken")
+	}
+}
+
 // TestAgainstTrainingRows: evaluate --against recognizes the training rows of the other model in their files, where few
 // distinct rows defeat its sample, and in a copy.
 func TestAgainstTrainingRows(t *testing.T) {
