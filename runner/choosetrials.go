@@ -12,8 +12,6 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/feature"
 	"parley/internal/job"
-	"parley/internal/linalg"
-	"parley/internal/numeric/basis"
 	"parley/node/exit"
 	"parley/predict"
 	"parley/predict/offline"
@@ -145,30 +143,24 @@ func validate(ctx context.Context, j *job.Job, report *artifact.Report) (fit sel
 	fit.LateGain = report.LateGain
 	train := report.Metrics.Train
 	fit.TrainingLoss = cmp.Or(train["logloss"], train["rmse"]*train["rmse"])
-	if b := model.Job.Model.Basis; b.HasTerms() {
-		fit.Pairs = categoricalPairs(b, model.Schema.Transform().Layout().Spans())
+	if firsts := model.Job.Model.Basis.FrequentPairs(); len(firsts) > 0 {
+		fit.Pairs = namesOfPairs(firsts, model.Schema.Transform().Layout().Spans())
 	}
 	fit.Rows, err = fold.Outcomes(ctx, rows)
 	return fit, err
 }
 
-// categoricalPairs returns selection.TrialResult.Pairs for the basis of an additive model, and its features.
-func categoricalPairs(b *basis.Basis, spans []feature.Span) (pairs [][]string) {
-	for _, term := range b.Terms {
-		var columns []string
-		frequent := 1.0 // the share of the rows whose categories have their own nodes, if the features are independent
-		for _, axis := range term.Axes {
-			a := &b.Axes[axis]
-			i := slices.IndexFunc(spans, func(s feature.Span) bool { return s.First == a.First })
-			if i >= 0 && !a.Numeric() {
-				columns = append(columns, spans[i].Name) // a plain category is named after its column
-				frequent *= linalg.Sum(linalg.Doubles(a.Shares[:len(a.Levels)]))
-			}
+// namesOfPairs returns selection.TrialResult.Pairs for the first model columns of some pairs of features.
+func namesOfPairs(firsts [][2]uint32, spans []feature.Span) (pairs [][]string) {
+	names := map[uint32]string{}
+	for _, s := range spans {
+		if s.End > s.First {
+			names[s.First] = s.Name // a plain category is named after its column
 		}
-		if len(columns) == 2 && frequent > 0.5 {
-			slices.Sort(columns)
-			pairs = append(pairs, columns)
-		}
+	}
+	for _, first := range firsts {
+		a, b := names[first[0]], names[first[1]]
+		pairs = append(pairs, []string{min(a, b), max(a, b)})
 	}
 	return pairs
 }

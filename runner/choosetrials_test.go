@@ -11,10 +11,10 @@ import (
 
 func TestCategoricalPairs(t *testing.T) {
 	spans := []feature.Span{
-		{First: 0, Name: "number", Numeric: true},
-		{First: 1, Name: "site"},
-		{First: 3, Name: "ad"},
-		{First: 9, Name: "user"},
+		{First: 0, End: 1, Name: "number", Numeric: true},
+		{First: 1, End: 3, Name: "site"},
+		{First: 3, End: 9, Name: "ad"},
+		{First: 9, End: 99, Name: "user"},
 	}
 	b := &basis.Basis{
 		Axes: []basis.Axis{
@@ -25,7 +25,7 @@ func TestCategoricalPairs(t *testing.T) {
 		},
 		Terms: []basis.Term{{Axes: []int{0}}, {Axes: []int{1, 0}}, {Axes: []int{1, 2}}, {Axes: []int{3, 1}}},
 	}
-	if diff := cmp.Diff([][]string{{"ad", "site"}}, categoricalPairs(b, spans)); diff != "" {
+	if diff := cmp.Diff([][]string{{"ad", "site"}}, namesOfPairs(b.FrequentPairs(), spans)); diff != "" {
 		t.Error(diff)
 	}
 }

@@ -103,6 +103,36 @@ func (b *Basis) HasTerms() bool { return b != nil && len(b.Terms) > 0 }
 // terms, and for a linear one whose Groups have separate penalties. b may be nil.
 func (b *Basis) HasPenalties() bool { return b != nil && len(b.Slopes) > 0 }
 
+// FrequentPairs returns the Axis.First of the two features of each term that pairs categories, and in which most rows
+// have a cell of their own categories. b may be nil.
+func (b *Basis) FrequentPairs() (pairs [][2]uint32) {
+	if b == nil {
+		return nil
+	}
+	for _, term := range b.Terms {
+		var firsts []uint32
+		frequent := 1.0 // the share of the rows whose categories have their own nodes, if the features are independent
+		for _, axis := range term.Axes {
+			if a := &b.Axes[axis]; !a.Numeric() {
+				firsts = append(firsts, a.First)
+				frequent *= a.shareOfLevels()
+			}
+		}
+		if len(firsts) == 2 && frequent > 0.5 {
+			pairs = append(pairs, [2]uint32(firsts))
+		}
+	}
+	return pairs
+}
+
+// shareOfLevels returns the share of the rows whose categories have nodes of their own.
+func (a *Axis) shareOfLevels() (sum float64) {
+	for _, share := range a.Shares[:len(a.Levels)] {
+		sum += float64(share)
+	}
+	return sum
+}
+
 // Size returns the number of effects of a term, for one output.
 func (b *Basis) Size(t *Term) int {
 	n := 1
