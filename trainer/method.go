@@ -57,6 +57,9 @@ type Assignment interface {
 	// Load returns a shard of the training data. The rows may be shared, so they must not be changed. spare is nil, or
 	// memory that the result may use.
 	Load(id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error)
+	// CountLoaded notes rows that a method has read without Load, for any of the host's workers. It is safe for
+	// concurrent use. The job shows that it is loading until every row of the training data has been counted once.
+	CountLoaded(rows int)
 	// Compute runs a computation, which must not wait for I/O. The worker does not count as stalled meanwhile.
 	Compute(f func())
 }
@@ -88,9 +91,12 @@ func (r *activeWorker) loadFrom(shards ShardLoader, id param.ShardID, spare *bat
 // noteLoaded counts the time since the last lap as reading, and so many rows as progress.
 func (r *activeWorker) noteLoaded(rows int) {
 	r.clock.lap(reading)
-	r.loaded.Add(int64(rows))
+	r.CountLoaded(rows)
 	r.ticks.Add(1)
 }
+
+// CountLoaded implements Assignment.
+func (r *activeWorker) CountLoaded(rows int) { r.loaded.Add(int64(rows)) }
 
 // Compute implements Assignment.
 func (r *activeWorker) Compute(f func()) {

@@ -110,7 +110,8 @@ func (p *progress) printStatus(s *parleyv1.JobStatus, wait string) {
 	if subject == "training" && s.GetRounds() > 0 {
 		details = append(details, cmp.Or(s.GetStage(), epochOf(p.epochName(), s)))
 	}
-	if share := shareOf(s); share != nil {
+	// A step may go on after the part that is measured, as when a recommender saves its users after its parameters.
+	if share := shareOf(s); share != nil && *share < 1 {
 		details = append(details, fmt.Sprintf("%d%%", int(100**share)))
 	}
 	details = append(details, cmp.Or(p.left, fmt.Sprintf("%.0f s so far", elapsedOf(s))))

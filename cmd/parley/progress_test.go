@@ -74,6 +74,7 @@ func TestPlainProgress(t *testing.T) {
 			{10, fit, ""},
 			{10, fit, "fitting the features: 25%, 1m30s left\n"},
 			{4, sample, "sampling the rows: 4 s so far\n"},
+			{4, &parleyv1.Activity{Name: "saving the model", Progress: new(1.0), Elapsed: 30}, "saving the model: 30 s so far\n"},
 			{1, nil, "waits for a: reads (for 12 s)\n"},
 			{1, nil, ""},
 			{20, nil, "waits for a: reads (for 12 s)\n"},

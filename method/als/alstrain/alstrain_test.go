@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"parley/internal/diagnostics/selfcheck"
@@ -58,9 +59,11 @@ func newRig(t *testing.T, model string) *rig {
 
 type assignment struct {
 	trainer.Assignment
-	id param.Worker
+	id     param.Worker
+	loaded *atomic.Int64
 }
 
+func (a assignment) CountLoaded(rows int)   { a.loaded.Add(int64(rows)) }
 func (a assignment) Worker() param.Worker   { return a.id }
 func (assignment) Context() context.Context { return context.Background() }
 func (assignment) Compute(f func())         { f() }

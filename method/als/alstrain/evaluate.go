@@ -36,7 +36,7 @@ func (*cache) Evaluate(*batch.CSR, func(int) bool, []float32, *metric.Summary) {
 func (c *cache) EvaluateWorkers(ctx context.Context, h *trainer.Host, workers []param.Worker, report func(param.Worker, map[plan.Set]*metric.Summary)) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err := c.loadLocked(ctx, h.Config(), workers); err != nil {
+	if err := c.loadLocked(ctx, h.Config(), workers, nil); err != nil {
 		return err
 	}
 	e, err := c.newEvaluationLocked(ctx, h.Config(), workers)

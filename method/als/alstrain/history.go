@@ -121,7 +121,9 @@ type groupReader struct {
 	// searches says that the events are for the hyperparameter search, which must not see the rows of data.holdout.
 	// With data.split, the search holds out the latest fold of the training rows instead.
 	searches bool
-	batches  sync.Pool // of *[]eventBatch, indexed by worker
+	// onRead is told the number of further rows of the wanted workers that have been read. It may be nil.
+	onRead  func(rows int)
+	batches sync.Pool // of *[]eventBatch, indexed by worker
 
 	mu     sync.Mutex    // guards the contents of the lists, and events
 	lists  []*groupLists // indexed by worker; nil for workers whose events are not collected
@@ -152,7 +154,9 @@ func newGroupReader(config *trainer.Config, workers int, wanted []param.Worker) 
 func (r *groupReader) add(rows batch.Selection) {
 	batches := r.batches.Get().(*[]eventBatch)
 	defer r.batches.Put(batches)
-	r.divide(*batches, rows)
+	if wanted := r.divide(*batches, rows); r.onRead != nil {
+		r.onRead(wanted)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for w, own := range r.lists {
@@ -170,8 +174,9 @@ func (r *groupReader) add(rows batch.Selection) {
 	}
 }
 
-// divide appends the events of the wanted workers to their batches.
-func (r *groupReader) divide(batches []eventBatch, rows batch.Selection) {
+// divide appends the events of the wanted workers to their batches. It returns the number of rows that these workers
+// own, including those that are held out.
+func (r *groupReader) divide(batches []eventBatch, rows batch.Selection) (wanted int) {
 	p, workers := r.config.Plan, uint32(len(r.lists))
 	trains, heldOut := p.Members(plan.SetTrain, rows.FirstRow, rows.Folds), p.Members(plan.SetHoldout, rows.FirstRow, rows.Folds)
 	for i := range rows.Rows() {
@@ -180,6 +185,7 @@ func (r *groupReader) divide(batches []eventBatch, rows batch.Selection) {
 		if r.lists[w] == nil {
 			continue
 		}
+		wanted++
 		own, at := &batches[w], rows.Position(i)
 		training, e := trains(at), event{uint32(user) / workers, uint32(item), weight}
 		if training {
@@ -193,6 +199,7 @@ func (r *groupReader) divide(batches []eventBatch, rows batch.Selection) {
 			own.held = append(own.held, e)
 		}
 	}
+	return wanted
 }
 
 // group returns the group of one of the wanted workers. All shards must have been added.

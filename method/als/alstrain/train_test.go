@@ -8,6 +8,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"gonum.org/v1/gonum/mat"
@@ -84,6 +85,7 @@ type cluster struct {
 	t       *testing.T
 	workers *workers
 	ranges  []*ps.Range
+	loaded  atomic.Int64 // the rows that all trainers have counted
 }
 
 func parseJob(t *testing.T, model string, overrides ...string) *job.Job {
@@ -164,7 +166,7 @@ func (c *cluster) contribute(w *workers, round param.Round, ids ...int) (pushes 
 	if done {
 		return nil
 	}
-	team := buffer.Map(ids, func(id int) trainer.Assignment { return assignment{id: param.Worker(id)} })
+	team := buffer.Map(ids, func(id int) trainer.Assignment { return assignment{id: param.Worker(id), loaded: &c.loaded} })
 	_, err = w.Select([][]trainer.Assignment{team})
 	check(c.t, err)
 	chunks, err := w.Chunks(team[0])
@@ -262,6 +264,22 @@ func TestToleranceEndsTheFit(t *testing.T) {
 		expected := expectedGain(losses[epoch-2]-losses[epoch-1], losses[epoch-1]-losses[epoch])
 		if small := expected <= 0.002*losses[epoch]; small != (epoch == len(losses)-1) {
 			t.Fatalf("the fit has the losses %g", losses)
+		}
+	}
+}
+
+// A job says that it is loading until its trainers have together counted all rows, including those that are held out.
+func TestEveryRowIsCountedAsLoadedOnce(t *testing.T) {
+	const rows = 400
+	j := parseJob(t, "rank: 4, l2: 2, alpha: 3, passes: 2", "run.workers=4", "data.holdout=0.2")
+	c := newCluster(t, j, newEventLog(2, 60, 16, rows), nil)
+	other := c.newTrainer(*c.workers.host.Config())
+	for round := range param.Round(2) {
+		left, right := c.contribute(c.workers, round, 0, 1), c.contribute(other, round, 2, 3)
+		c.push(left)
+		c.push(right)
+		if got := c.loaded.Load(); got != rows {
+			t.Errorf("after round %d, %d of %d rows count as loaded", round, got, rows)
 		}
 	}
 }

@@ -27,14 +27,16 @@ type cache struct {
 	chunking *chunking
 }
 
-// loadLocked loads the groups of those workers that are not cached yet, in a single pass over the data.
-func (c *cache) loadLocked(ctx context.Context, config *trainer.Config, workers []param.Worker) error {
+// loadLocked loads the groups of those workers that are not cached yet, in a single pass over the data. onRead is
+// that of groupReader.
+func (c *cache) loadLocked(ctx context.Context, config *trainer.Config, workers []param.Worker, onRead func(rows int)) error {
 	missing := slices.Compact(slices.Sorted(slices.Values(workers)))
 	missing = slices.DeleteFunc(missing, func(w param.Worker) bool { return c.groups[w] != nil })
 	if len(missing) == 0 {
 		return nil
 	}
 	r := newGroupReader(config, config.Plan.Job.Run.Workers, missing)
+	r.onRead = onRead
 	if err := r.read(ctx); err != nil {
 		return err
 	}
@@ -256,7 +258,7 @@ func (w *workers) updateLocked(members []trainer.Assignment) error {
 		hosted = append(hosted, s.Worker)
 	}
 	maps.DeleteFunc(w.groups, func(id param.Worker, _ *group) bool { return !slices.Contains(hosted, id) })
-	return w.loadLocked(members[0].Context(), w.host.Config(), hosted)
+	return w.loadLocked(members[0].Context(), w.host.Config(), hosted, members[0].CountLoaded)
 }
 
 func (w *workers) epoch() int { return int(w.Round / roundsPerEpoch) }

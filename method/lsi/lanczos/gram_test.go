@@ -38,6 +38,7 @@ func (assignment) Worker() param.Worker     { return 1 }
 func (assignment) Round() param.Round       { return 0 }
 func (assignment) Context() context.Context { return context.Background() }
 func (assignment) Compute(f func())         { f() }
+func (assignment) CountLoaded(int)          {}
 
 func (a assignment) Load(id param.ShardID, _ *batch.RowBuffer) (*batch.CSR, error) {
 	s := a.plan.Train.Shards[id]
