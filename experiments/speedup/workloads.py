@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
@@ -80,6 +80,7 @@ class Workload:
     rows: int
     data: dict[str, Any]  # the keys beside train
     model: dict[str, Any]  # empty if Parley drafts the job and chooses the model
+    run: dict[str, Any] = field(default_factory=dict)
 
     def arguments(self, path: Path, directory: Path) -> list[str]:
         """Returns the arguments of parley train for the data at path. A job file is written into the directory."""
@@ -88,7 +89,8 @@ class Workload:
         train = {"path": str(path)}
         if self.generate is documents:  # else each file of a directory would be one document
             train["format"] = "text"
-        (directory / "job.yaml").write_text(json.dumps({"data": {"train": train} | self.data, "model": self.model}))
+        job = {"data": {"train": train} | self.data, "model": self.model, "run": self.run}
+        (directory / "job.yaml").write_text(json.dumps(job))
         return [str(directory / "job.yaml")]
 
 
@@ -102,6 +104,8 @@ WORKLOADS = {
     "default": Workload(clicks, 4_000_000, {"label": "label"}, {}),
     "gbdt-clicks": Workload(clicks, 4_000_000, {"label": "label"}, {"kind": "gbdt", "trees": 30}),
     "gbdt-numbers": Workload(numbers, 5_000_000, {"label": "y"}, {"kind": "gbdt", "trees": 30}),
+    "wide_deep": Workload(clicks, 4_000_000, {"label": "label"}, {"kind": "wide_deep"}, {"epochs": 1}),
+    "fm": Workload(clicks, 4_000_000, {"label": "label"}, {"kind": "fm"}),
     "logistic-625k": Workload(clicks, 625_000, {"label": "label"}, {"kind": "logistic"}),
     "logistic-12m": Workload(clicks, 12_000_000, {"label": "label"}, {"kind": "logistic"}),
 }
