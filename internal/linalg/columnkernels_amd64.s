@@ -32,13 +32,12 @@ loop:
 	RET
 
 // func cutHighAVX2(lanes *[12]float64, rest *float64, x *float64, pivot float64, n int)
-// Requires: AVX, AVX2, SSE2
+// Requires: AVX
 TEXT ·cutHighAVX2(SB), NOSPLIT, $0-40
 	MOVQ         n+32(FP), CX
 	MOVQ         rest+8(FP), DX
 	MOVQ         x+16(FP), BX
-	MOVSD        pivot+24(FP), X0
-	VBROADCASTSD X0, Y0
+	VBROADCASTSD pivot+24(FP), Y0
 	VXORPS       Y1, Y1, Y1
 	VXORPS       Y2, Y2, Y2
 	VXORPS       Y3, Y3, Y3
@@ -91,15 +90,13 @@ loop:
 	RET
 
 // func standardizeAVX2(dst *float32, x *float64, center float64, scale float64, n int)
-// Requires: AVX, AVX2, SSE2
+// Requires: AVX
 TEXT ·standardizeAVX2(SB), NOSPLIT, $0-40
 	MOVQ         n+32(FP), CX
 	MOVQ         dst+0(FP), DX
 	MOVQ         x+8(FP), BX
-	MOVSD        center+16(FP), X0
-	VBROADCASTSD X0, Y0
-	MOVSD        scale+24(FP), X1
-	VBROADCASTSD X1, Y1
+	VBROADCASTSD center+16(FP), Y0
+	VBROADCASTSD scale+24(FP), Y1
 	VXORPS       X2, X2, X2
 	XORQ         AX, AX
 
@@ -117,13 +114,11 @@ loop:
 	RET
 
 // func leadingBetweenAVX2(x *float64, low float64, high float64, n int) int
-// Requires: AVX, AVX2, SSE2
+// Requires: AVX, AVX2
 TEXT ·leadingBetweenAVX2(SB), NOSPLIT, $0-40
 	MOVQ         n+24(FP), CX
-	MOVSD        low+8(FP), X0
-	VBROADCASTSD X0, Y0
-	MOVSD        high+16(FP), X1
-	VBROADCASTSD X1, Y1
+	VBROADCASTSD low+8(FP), Y0
+	VBROADCASTSD high+16(FP), Y1
 	MOVQ         x+0(FP), DX
 	XORQ         AX, AX
 
@@ -150,15 +145,12 @@ done:
 	RET
 
 // func leadingWithMoreDecimalsAVX2(x *float64, power float64, rounding float64, noise float64, n int) int
-// Requires: AVX, AVX2, SSE2
+// Requires: AVX, AVX2
 TEXT ·leadingWithMoreDecimalsAVX2(SB), NOSPLIT, $0-48
 	MOVQ         n+32(FP), CX
-	MOVSD        power+8(FP), X0
-	VBROADCASTSD X0, Y0
-	MOVSD        rounding+16(FP), X1
-	VBROADCASTSD X1, Y1
-	MOVSD        noise+24(FP), X2
-	VBROADCASTSD X2, Y2
+	VBROADCASTSD power+8(FP), Y0
+	VBROADCASTSD rounding+16(FP), Y1
+	VBROADCASTSD noise+24(FP), Y2
 	MOVQ         x+0(FP), DX
 	XORQ         AX, AX
 
@@ -195,13 +187,12 @@ done:
 	RET
 
 // func subtractScalarAVX2(dst *float64, x *float64, y float64, n int)
-// Requires: AVX, AVX2, SSE2
+// Requires: AVX
 TEXT ·subtractScalarAVX2(SB), NOSPLIT, $0-32
 	MOVQ         n+24(FP), CX
 	MOVQ         dst+0(FP), DX
 	MOVQ         x+8(FP), BX
-	MOVSD        y+16(FP), X0
-	VBROADCASTSD X0, Y0
+	VBROADCASTSD y+16(FP), Y0
 	XORQ         AX, AX
 
 loop:
@@ -215,13 +206,12 @@ loop:
 	RET
 
 // func divideScalarAVX2(dst *float64, x *float64, y float64, n int)
-// Requires: AVX, AVX2, SSE2
+// Requires: AVX
 TEXT ·divideScalarAVX2(SB), NOSPLIT, $0-32
 	MOVQ         n+24(FP), CX
 	MOVQ         dst+0(FP), DX
 	MOVQ         x+8(FP), BX
-	MOVSD        y+16(FP), X0
-	VBROADCASTSD X0, Y0
+	VBROADCASTSD y+16(FP), Y0
 	XORQ         AX, AX
 
 loop:

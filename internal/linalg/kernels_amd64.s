@@ -2588,7 +2588,7 @@ line:
 	RET
 
 // func gatherDotAVX2(weights *float32, index *uint32, values *float32, n int, last uint32) (taken int, sum float64)
-// Requires: AVX, AVX2, SSE2
+// Requires: AVX, AVX2
 TEXT ·gatherDotAVX2(SB), NOSPLIT, $32-56
 	MOVQ         n+24(FP), CX
 	MOVQ         weights+0(FP), DX
@@ -2710,12 +2710,12 @@ end:
 	VEXTRACTF128 $0x01, Y0, X1
 	VADDPD       X1, X0, X0
 	VHADDPD      X0, X0, X0
+	VMOVSD       X0, sum+48(FP)
 	VZEROUPPER
-	MOVSD        X0, sum+48(FP)
 	RET
 
 // func scaledDotAVX2(weights *float32, index *uint32, values *float32, n int, last uint32) (taken int, sum float64)
-// Requires: AVX, AVX2, MMX+, SSE2
+// Requires: AVX, AVX2, MMX+
 TEXT ·scaledDotAVX2(SB), NOSPLIT, $32-56
 	MOVQ         n+24(FP), CX
 	MOVQ         weights+0(FP), DX
@@ -2859,8 +2859,8 @@ end:
 	VEXTRACTF128 $0x01, Y0, X1
 	VADDPD       X1, X0, X0
 	VHADDPD      X0, X0, X0
+	VMOVSD       X0, sum+48(FP)
 	VZEROUPPER
-	MOVSD        X0, sum+48(FP)
 	RET
 
 // func scatterScaledAVX2(state *float32, index *uint32, values *float32, n int, last uint32, c *[3]float32) (taken int)
@@ -3134,14 +3134,13 @@ end:
 	RET
 
 // func scatterAxpyAVX2(dst *float64, index *uint32, values *float32, n int, last uint32, scale float64) (taken int)
-// Requires: AVX, AVX2, SSE2
+// Requires: AVX, AVX2
 TEXT ·scatterAxpyAVX2(SB), NOSPLIT, $0-56
 	MOVQ         n+24(FP), CX
 	MOVQ         dst+0(FP), DX
 	MOVQ         index+8(FP), BX
 	MOVQ         values+16(FP), SI
-	MOVSD        scale+40(FP), X0
-	VBROADCASTSD X0, Y0
+	VBROADCASTSD scale+40(FP), Y0
 	MOVL         last+32(FP), AX
 	VMOVD        AX, X1
 	VPBROADCASTD X1, Y1
@@ -3200,14 +3199,13 @@ end:
 	RET
 
 // func scatterSquaresAVX2(dst *float64, index *uint32, values *float32, n int, last uint32, scale float64) (taken int)
-// Requires: AVX, AVX2, SSE2
+// Requires: AVX, AVX2
 TEXT ·scatterSquaresAVX2(SB), NOSPLIT, $0-56
 	MOVQ         n+24(FP), CX
 	MOVQ         dst+0(FP), DX
 	MOVQ         index+8(FP), BX
 	MOVQ         values+16(FP), SI
-	MOVSD        scale+40(FP), X0
-	VBROADCASTSD X0, Y0
+	VBROADCASTSD scale+40(FP), Y0
 	MOVL         last+32(FP), AX
 	VMOVD        AX, X1
 	VPBROADCASTD X1, Y1
@@ -3426,7 +3424,7 @@ loop:
 	RET
 
 // func factorDerivativesAVX2(gradient *float64, diagonal *float64, factors *float32, sums *float32, slope float64, curvature float64, index *uint32, values *float32, stride int, n int)
-// Requires: AVX, AVX2, SSE2
+// Requires: AVX
 TEXT ·factorDerivativesAVX2(SB), NOSPLIT, $0-80
 	MOVQ         n+72(FP), CX
 	MOVQ         index+48(FP), DX
@@ -3436,10 +3434,8 @@ TEXT ·factorDerivativesAVX2(SB), NOSPLIT, $0-80
 	MOVQ         gradient+0(FP), DI
 	MOVQ         diagonal+8(FP), R8
 	MOVQ         factors+16(FP), R9
-	MOVSD        slope+32(FP), X0
-	VBROADCASTSD X0, Y0
-	MOVSD        curvature+40(FP), X1
-	VBROADCASTSD X1, Y1
+	VBROADCASTSD slope+32(FP), Y0
+	VBROADCASTSD curvature+40(FP), Y1
 	MOVQ         sums+24(FP), AX
 	VMOVUPS      (AX), Y2
 	XORQ         AX, AX
@@ -3480,13 +3476,12 @@ next:
 	RET
 
 // func addScaledAVX2(dst *float64, x *float64, scale float64, n int)
-// Requires: AVX, AVX2, SSE2
+// Requires: AVX
 TEXT ·addScaledAVX2(SB), NOSPLIT, $0-32
 	MOVQ         n+24(FP), CX
 	MOVQ         dst+0(FP), DX
 	MOVQ         x+8(FP), BX
-	MOVSD        scale+16(FP), X0
-	VBROADCASTSD X0, Y0
+	VBROADCASTSD scale+16(FP), Y0
 	XORQ         AX, AX
 
 loop:
@@ -3739,7 +3734,7 @@ loop:
 	RET
 
 // func reduceRowAVX2(row *float64, v *float64, w *float64, x *float64, a float64, b float64, n int, lanes *[8]float64)
-// Requires: AVX, AVX2, SSE2
+// Requires: AVX
 TEXT ·reduceRowAVX2(SB), NOSPLIT, $0-64
 	MOVQ         n+48(FP), CX
 	MOVQ         row+0(FP), DX
@@ -3747,10 +3742,8 @@ TEXT ·reduceRowAVX2(SB), NOSPLIT, $0-64
 	MOVQ         w+16(FP), SI
 	MOVQ         x+24(FP), DI
 	MOVQ         lanes+56(FP), R8
-	MOVSD        a+32(FP), X0
-	VBROADCASTSD X0, Y0
-	MOVSD        b+40(FP), X1
-	VBROADCASTSD X1, Y1
+	VBROADCASTSD a+32(FP), Y0
+	VBROADCASTSD b+40(FP), Y1
 	VXORPD       Y2, Y2, Y2
 	VXORPD       Y3, Y3, Y3
 	XORQ         AX, AX
@@ -3890,7 +3883,7 @@ loop:
 	RET
 
 // func reduceRowAVX512(row *float64, v *float64, w *float64, x *float64, a float64, b float64, n int, lanes *[8]float64)
-// Requires: AVX, AVX512DQ, AVX512F, SSE2
+// Requires: AVX, AVX512DQ, AVX512F
 TEXT ·reduceRowAVX512(SB), NOSPLIT, $0-64
 	MOVQ         n+48(FP), CX
 	MOVQ         row+0(FP), DX
@@ -3898,10 +3891,8 @@ TEXT ·reduceRowAVX512(SB), NOSPLIT, $0-64
 	MOVQ         w+16(FP), SI
 	MOVQ         x+24(FP), DI
 	MOVQ         lanes+56(FP), R8
-	MOVSD        a+32(FP), X0
-	VBROADCASTSD X0, Z0
-	MOVSD        b+40(FP), X1
-	VBROADCASTSD X1, Z1
+	VBROADCASTSD a+32(FP), Z0
+	VBROADCASTSD b+40(FP), Z1
 	VXORPD       Z2, Z2, Z2
 	XORQ         AX, AX
 

@@ -30,7 +30,7 @@ func (k *lossKernel) write(c *build.Context, name string, row func() (loss, grad
 		name+" sets the derivatives of n rows, and their laneSums.")
 	dst, weights, results := k.pointer("dst"), k.pointer("weights"), k.pointer("sums")
 	k.margins, k.labels, k.positive = k.pointer("margins"), k.pointer("labels"), k.YMM()
-	k.VBROADCASTSS(k.Load(k.Param("positive"), k.XMM()), k.positive)
+	k.VBROADCASTSS(addressOf(k.Param("positive")), k.positive)
 	sums := []reg.VecVirtual{k.all(0), k.all(0), k.all(0)}
 	k.loop(8, func() {
 		loss, gradient, hessian := row()

@@ -5,6 +5,7 @@ import (
 
 	"github.com/mmcloughlin/avo/attr"
 	"github.com/mmcloughlin/avo/build"
+	"github.com/mmcloughlin/avo/gotypes"
 	"github.com/mmcloughlin/avo/operand"
 	"github.com/mmcloughlin/avo/reg"
 )
@@ -57,8 +58,17 @@ func (k *kernel) doubleConstants(name string, n int) []reg.VecVirtual {
 
 // scalar broadcasts a parameter, a float64, to a register of 512 bits if wide is set, and otherwise of 256.
 func (k *kernel) scalar(name string, wide bool) reg.VecVirtual {
-	x := k.Load(k.Param(name), k.XMM())
-	return into(k.vector(wide), k.VBROADCASTSD, x)
+	return into(k.vector(wide), k.VBROADCASTSD, addressOf(k.Param(name)))
+}
+
+// addressOf returns the place of a parameter or a result on the stack. Kernels read and write floating-point ones
+// there, since avo's Load and Store would use the SSE instructions that checkNoSSE refuses.
+func addressOf(c gotypes.Component) operand.Mem {
+	basic, err := c.Resolve()
+	if err != nil {
+		panic(err)
+	}
+	return basic.Addr
 }
 
 // loop emits a loop that runs body for the indices 0, step, 2·step, … below n. It then emits end, unless that is nil,

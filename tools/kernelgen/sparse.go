@@ -165,9 +165,8 @@ func gatherDot(ctx *build.Context, name, of string, size int) {
 	k.VADDPD(high, low, low)
 	sum := into(k.XMM(), k.VADDPD, k.half(low, 1), low.AsX())
 	k.VHADDPD(sum, sum, sum)
-	k.VZEROUPPER()
-	k.Store(sum, k.ReturnIndex(1))
-	k.RET()
+	k.VMOVSD(sum, addressOf(k.ReturnIndex(1)))
+	k.finish()
 }
 
 // column loads the column of the nonzero that is behind positions after the current one.

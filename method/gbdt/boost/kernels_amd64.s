@@ -1750,7 +1750,7 @@ loop:
 	RET
 
 // func squaredAVX2(dst *float32, margins *float64, labels *float32, weights *float32, sums *float32, positive float32, n int)
-// Requires: AVX, AVX2, SSE
+// Requires: AVX, AVX2
 TEXT ·squaredAVX2(SB), NOSPLIT, $0-56
 	MOVQ         n+48(FP), CX
 	MOVQ         dst+0(FP), DX
@@ -1758,8 +1758,7 @@ TEXT ·squaredAVX2(SB), NOSPLIT, $0-56
 	MOVQ         sums+32(FP), SI
 	MOVQ         margins+8(FP), DI
 	MOVQ         labels+16(FP), R8
-	MOVSS        positive+40(FP), X0
-	VBROADCASTSS X0, Y0
+	VBROADCASTSS positive+40(FP), Y0
 	MOVL         $0x00000000, AX
 	VMOVD        AX, X0
 	VPBROADCASTD X0, Y0
@@ -1819,7 +1818,7 @@ DATA float80000000<>+0(SB)/4, $0x80000000
 GLOBL float80000000<>(SB), RODATA|NOPTR, $4
 
 // func logisticAVX2(dst *float32, margins *float64, labels *float32, weights *float32, sums *float32, positive float32, n int)
-// Requires: AVX, AVX2, SSE
+// Requires: AVX, AVX2
 TEXT ·logisticAVX2(SB), NOSPLIT, $0-56
 	MOVQ         n+48(FP), CX
 	MOVQ         dst+0(FP), DX
@@ -1827,8 +1826,7 @@ TEXT ·logisticAVX2(SB), NOSPLIT, $0-56
 	MOVQ         sums+32(FP), SI
 	MOVQ         margins+8(FP), DI
 	MOVQ         labels+16(FP), R8
-	MOVSS        positive+40(FP), X0
-	VBROADCASTSS X0, Y0
+	VBROADCASTSS positive+40(FP), Y0
 	MOVL         $0x00000000, AX
 	VMOVD        AX, X1
 	VPBROADCASTD X1, Y1
@@ -1992,7 +1990,7 @@ DATA float00000000<>+0(SB)/4, $0x00000000
 GLOBL float00000000<>(SB), RODATA|NOPTR, $4
 
 // func poissonAVX2(dst *float32, margins *float64, labels *float32, weights *float32, sums *float32, positive float32, n int)
-// Requires: AVX, AVX2, SSE
+// Requires: AVX, AVX2
 TEXT ·poissonAVX2(SB), NOSPLIT, $0-56
 	MOVQ         n+48(FP), CX
 	MOVQ         dst+0(FP), DX
@@ -2000,8 +1998,7 @@ TEXT ·poissonAVX2(SB), NOSPLIT, $0-56
 	MOVQ         sums+32(FP), SI
 	MOVQ         margins+8(FP), DI
 	MOVQ         labels+16(FP), R8
-	MOVSS        positive+40(FP), X0
-	VBROADCASTSS X0, Y0
+	VBROADCASTSS positive+40(FP), Y0
 	MOVL         $0x00000000, AX
 	VMOVD        AX, X0
 	VPBROADCASTD X0, Y0
