@@ -46,10 +46,14 @@ func UnionKeys(a, b []uint32) (both []uint32, places [2][]uint32) {
 // keyUnion caches the union of the key lists of two teams (param.WorkerTeam) whose contributions are added. The lists
 // are usually the same in every pass, so the union is computed only when they change.
 type keyUnion struct {
-	inputs [2][]uint32 // copies of the key lists of the left and of the right team
-	keys   []uint32    // their union, which is the key list of the sum
-	places [2][]uint32 // for each of inputs, the positions of its elements in keys
+	keys   []uint32    // the union, which is the key list of the sum
+	places [2][]uint32 // for the left and for the right team, the positions of its keys in the union
 	used   bool        // the current pass has needed this union; otherwise the roundCollector drops it
+}
+
+// madeOf reports whether the union was computed from this key list, as its left (0) or its right (1) side.
+func (u *keyUnion) madeOf(side int, keys []uint32) bool {
+	return slices.EqualFunc(u.places[side], keys, func(place, key uint32) bool { return u.keys[place] == key })
 }
 
 // unionSums has the memory for the sums of all unions. A sum is needed only until it has been added to its sibling, so
@@ -59,8 +63,7 @@ var unionSums buffer.SizedPool[float32]
 // add returns the sum of two contributions. Each has slots float32s for each of its keys, followed by equally many
 // scalars. The caller calls done when it no longer needs the sum, whose memory is then reused.
 func (u *keyUnion) add(left, right *Push, slots int) (change []float32, done func()) {
-	if !slices.Equal(u.inputs[0], left.Offsets) || !slices.Equal(u.inputs[1], right.Offsets) {
-		u.inputs = [2][]uint32{slices.Clone(left.Offsets), slices.Clone(right.Offsets)}
+	if !u.madeOf(0, left.Offsets) || !u.madeOf(1, right.Offsets) {
 		u.keys, u.places = UnionKeys(left.Offsets, right.Offsets)
 	}
 	n := len(u.keys)

@@ -133,7 +133,7 @@ func (g *roundCollector) join(left, right *Push) *Push {
 }
 
 // maxKeptUnion is the number of keys in two lists up to which their union is cached. A cached union saves a merge in
-// every pass, but takes 12 bytes for each key besides the sum, so 6 MiB at this limit.
+// every pass, but takes 8 bytes for each key besides the sum, so 4 MiB at this limit.
 const maxKeptUnion = 1 << 19
 
 // unionOf returns the keyUnion for the contributions of two sibling teams.
