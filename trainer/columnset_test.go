@@ -68,3 +68,20 @@ func TestFullColumnSet(t *testing.T) {
 		}
 	}
 }
+
+// These run thousands of times in a pass. Their buffers of several kilobytes must stay on the stack, or they are most of
+// the garbage of a job.
+func TestColumnSetsAllocateNothing(t *testing.T) {
+	const columns = 100
+	set := fullColumnSet(columns)
+	for _, width := range []int{1, 3} {
+		dst, src := make([]float32, columns*width), make([]float32, columns*width)
+		allocations := testing.AllocsPerRun(5, func() {
+			set.gather(dst, src, width)
+			addUnion(dst, src, src, set, set, width)
+		})
+		if allocations > 0 {
+			t.Errorf("width %d: %v allocations", width, allocations)
+		}
+	}
+}

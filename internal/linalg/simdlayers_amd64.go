@@ -2,7 +2,19 @@ package linalg
 
 import "unsafe"
 
-var gatherRows, takeRows, putRows, addToRows rowKernel = gatherRowsAVX2, takeRowsAVX2, putRowsAVX2, addToRowsAVX2
+func simdMoveRows(operation rowOperation, t Table, index []uint32, packed []float32) int {
+	data, height := &t.Data[0], len(t.Data)/t.Width
+	switch operation {
+	case gatherRows:
+		return gatherRowsAVX2(data, height, &index[0], t.First, &packed[0], t.Width, len(index))
+	case takeRows:
+		return takeRowsAVX2(data, height, &index[0], t.First, &packed[0], t.Width, len(index))
+	case putRows:
+		return putRowsAVX2(data, height, &index[0], t.First, &packed[0], t.Width, len(index))
+	default:
+		return addToRowsAVX2(data, height, &index[0], t.First, &packed[0], t.Width, len(index))
+	}
+}
 
 // mulRowsKernels are the kernels of MulRows, in the order in which they are tried.
 var mulRowsKernels = [...]struct {

@@ -2,7 +2,7 @@
 
 package linalg
 
-var gatherRows, takeRows, putRows, addToRows rowKernel
+func simdMoveRows(rowOperation, Table, []uint32, []float32) int { return 0 }
 
 func simdReLU(_, _ []float32) int { return 0 }
 

@@ -39,17 +39,24 @@ func (t Table) Add(index []uint32, src []float32) {
 	}
 }
 
-// rowKernel does the work of a method of Table up to the first row that is out of bounds. It is nil where
-// there is no assembly.
-type rowKernel func(table *float32, height int, index *uint32, first uint32, packed *float32, width, n int) (taken int)
+// rowOperation names a method of Table for simdMoveRows. Passing its kernel as a function value instead would make the
+// compiler put the callers' buffers on the heap, since it could not tell that the kernel does not keep them.
+type rowOperation int
 
-// begin checks the lengths, and returns how many rows the kernel has taken.
-func (t Table) begin(kernel rowKernel, index []uint32, packed []float32) int {
+const (
+	gatherRows rowOperation = iota
+	takeRows
+	putRows
+	addToRows
+)
+
+// begin checks the lengths, and returns how many rows a kernel has taken. It stops at a row that is out of bounds.
+func (t Table) begin(operation rowOperation, index []uint32, packed []float32) int {
 	if t.Width < 1 || len(packed) != len(index)*t.Width {
 		panic(badLength)
 	}
-	if !useSIMD || kernel == nil || len(index) == 0 || len(t.Data) == 0 {
+	if !useSIMD || len(index) == 0 || len(t.Data) == 0 {
 		return 0
 	}
-	return kernel(&t.Data[0], len(t.Data)/t.Width, &index[0], t.First, &packed[0], t.Width, len(index))
+	return simdMoveRows(operation, t, index, packed)
 }
