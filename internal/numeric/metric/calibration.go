@@ -39,11 +39,14 @@ var edges = [Bins - 1]float64{0.1, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7, 0.8, 0.9}
 
 // BinOf returns the bin of a probability, the first one for NaN.
 func BinOf(p float64) int {
-	bin := 0
-	for _, edge := range &edges { // counting is faster than a search, whose branches cannot be predicted
-		if p > edge {
-			bin++
-		}
+	if math.IsNaN(p) {
+		return 0
+	}
+	// Truncating is faster than comparing with all edges, whose branches cannot be predicted. It errs only on an edge,
+	// which belongs to the lower bin, and just below one, where the product may be rounded up.
+	bin := int(max(0, min(p*Bins, Bins-1)))
+	if bin > 0 && p <= edges[bin-1] {
+		bin--
 	}
 	return bin
 }

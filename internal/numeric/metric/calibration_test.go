@@ -2,6 +2,7 @@ package metric
 
 import (
 	"math"
+	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -65,5 +66,19 @@ func TestHingeLossAgainstScikitLearn(t *testing.T) {
 	}
 	if got := weighted.Metrics()["hinge_loss"]; math.Abs(got-o.WeightedHingeLoss) > 1e-12 {
 		t.Errorf("weighted: %v, want %v", got, o.WeightedHingeLoss)
+	}
+}
+
+func TestBinOfCountsTheEdgesBelow(t *testing.T) {
+	probabilities := []float64{math.Inf(-1), -1, 2, math.Inf(1)}
+	for step := range 101 {
+		p := float64(step) / 100
+		probabilities = append(probabilities, math.Nextafter(p, -1), p, math.Nextafter(p, 2))
+	}
+	for _, p := range probabilities {
+		want, _ := slices.BinarySearch(edges[:], p)
+		if got := BinOf(p); got != want {
+			t.Errorf("BinOf(%v) = %d, want %d", p, got, want)
+		}
 	}
 }
