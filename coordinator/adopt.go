@@ -286,7 +286,7 @@ func (r *rangeSet) settleMove(t *coordinatorTakeover) {
 		r.moving = nil
 	case t.has(v.to, v.id): // the move has invalidated the old replica
 		r.moving = nil
-		r.servers[v.id] = v.to
+		r.relocate(v.id, v.to)
 		r.replicas[v.id] = replica{}
 	// The range was lost after its arrival, or with one of the two servers. adopt then treats it as missing.
 	case v.arrived || r.members.find(v.from) == nil || r.members.find(v.to) == nil:

@@ -187,7 +187,7 @@ func (r *rangeSet) abortMove(v *rangeMove, why error) {
 // rerouted, so it is never without one.
 func (r *rangeSet) handleArrival(v *rangeMove, pool []param.NodeID) {
 	v.arrived = true
-	r.servers[v.id] = v.to
+	r.relocate(v.id, v.to)
 	// created marks the servers that have their ranges, without which the ranges would not count as ready.
 	r.created[v.to] = true
 	if !r.replicas[v.id].ready {

@@ -26,6 +26,9 @@ type rangeSet struct {
 	servers []param.NodeID
 	// status has the last report about each range, with the totals of all epochs.
 	status []RangeStatus
+	// formerPushed and formerPulled are the bytes that ranges had transferred before they were moved, failed over or
+	// restored. A server counts a range's bytes only from the time at which it got the range.
+	formerPushed, formerPulled int64
 	// era counts how often the ranges were made anew. Reports of earlier eras are ignored.
 	era int
 	// floor is the lowest valid term of a worker since the last rollback.
@@ -132,11 +135,33 @@ func (r *rangeSet) newest() (v param.Version) {
 
 // transferred returns the bytes of values that were pushed and pulled, over all ranges.
 func (r *rangeSet) transferred() (pushed, pulled int64) {
+	pushed, pulled = r.formerPushed, r.formerPulled
 	for _, s := range r.status {
 		pushed += s.Pushed
 		pulled += s.Pulled
 	}
 	return pushed, pulled
+}
+
+// relocate records that a range is now on another server, and keeps the bytes that the old one has last reported.
+func (r *rangeSet) relocate(id param.RangeID, to param.NodeID) {
+	s := &r.status[id]
+	r.formerPushed += s.Pushed
+	r.formerPulled += s.Pulled
+	s.Pushed, s.Pulled = 0, 0
+	r.servers[id] = to
+}
+
+// forgetTrial drops what the ranges have counted during a trial, so that the next run starts from nothing.
+func (r *rangeSet) forgetTrial() {
+	r.loggedEpochs = 0
+	r.formerPushed, r.formerPulled = 0, 0
+	for i := range r.status {
+		s := &r.status[i]
+		s.Tallies = nil
+		s.Version = 0
+		s.Pushed, s.Pulled = 0, 0
+	}
 }
 
 // newEra invalidates all ranges, and all messages of workers with terms below floor.
@@ -165,13 +190,12 @@ func (r *rangeSet) create(on []param.NodeID, from *Checkpoint, told func(*member
 	r.servers = r.placeOn(on)
 	r.createSent = true
 	r.created = map[param.NodeID]bool{}
+	r.formerPushed, r.formerPulled = r.transferred()
 	for i, s := range r.status {
 		r.status[i] = RangeStatus{
 			Range:   param.RangeID(i),
 			Era:     unreported,
 			Tallies: s.Tallies,
-			Pushed:  s.Pushed,
-			Pulled:  s.Pulled,
 		}
 		if from != nil {
 			r.status[i].Version = from.Version

@@ -50,6 +50,41 @@ func TestRangesHear(t *testing.T) {
 	}
 }
 
+// A server counts the bytes of a range from 0, so the job's totals must keep those of its earlier servers and eras.
+func TestBytesSurviveMovesAndRollbacks(t *testing.T) {
+	servers := []param.NodeID{"a", "b"}
+	r := newRangeSet(contextOf(t, servers...), 2)
+	report := func(id param.RangeID, bytes int64) {
+		r.updateStatus(r.servers[id], RangeStatus{Range: id, Era: r.era, Pushed: bytes, Pulled: 2 * bytes})
+	}
+	check := func(when string, want int64) {
+		t.Helper()
+		if pushed, pulled := r.transferred(); pushed != want || pulled != 2*want {
+			t.Errorf("%s: %d pushed and %d pulled, want %d and %d", when, pushed, pulled, want, 2*want)
+		}
+	}
+	r.create(servers[:1], nil, isServer)
+	report(0, 100)
+	report(1, 100)
+	if !r.balance(servers) {
+		t.Fatal("no range moves")
+	}
+	moved := r.moving.id
+	r.handleArrival(r.moving, nil)
+	check("on arrival", 200)
+	report(moved, 10)
+	report(moved, 30)
+	check("after the move", 230)
+
+	r.newEra(8)
+	r.create(servers, nil, isServer)
+	report(0, 5)
+	check("after a rollback", 235)
+
+	r.forgetTrial()
+	check("after a trial", 0)
+}
+
 // TestRangesBalance: one range moves at a time, until the load is even.
 func TestRangesBalance(t *testing.T) {
 	r := newRangeSet(contextOf(t, "a", "b"), 4)

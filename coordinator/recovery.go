@@ -183,7 +183,7 @@ func (c *recovery) promoteReplicas(node param.NodeID, ids []param.RangeID, reaso
 		to := r.replicas[id].node
 		promoted[to] = append(promoted[to], id)
 		copies[to] = append(copies[to], id.Copy(r.replicas[id].view))
-		r.servers[id] = to
+		r.relocate(id, to)
 		r.created[to] = true
 	}
 	for _, to := range r.nodes() {

@@ -276,7 +276,7 @@ type RangeStatus struct {
 	// Tallies has the totals at the end of each epoch. In a heartbeat they begin with epoch FirstTally, counting from
 	// 0, and in rangeSet.status with the first.
 	Tallies []EpochTotals
-	// Pushed counts the bytes of values that workers have pushed.
+	// Pushed counts the bytes of values that workers have pushed, since this server has got the range.
 	Pushed int64
 	// Pulled counts those that they have pulled.
 	Pulled int64

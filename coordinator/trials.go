@@ -155,14 +155,9 @@ func (t *trainingWorkflow) nextTrial(score Score) {
 	t.ranges.newEra(t.workers.restart())
 	t.emit(t.searchFrom(append(slices.Clip(t.trials.scores), score))...)
 	t.units.reset()
-	t.ranges.loggedEpochs = 0
+	t.ranges.forgetTrial()
 	t.stopping.convergedAt = 0
 	t.budget.beginTrial()
-	for i := range t.ranges.status {
-		// The totals of the epochs are those of the last trial.
-		t.ranges.status[i].Tallies = nil
-		t.ranges.status[i].Version = 0
-	}
 	t.recovery.resumedVersion = 0
 	t.recovery.rolledBackFrom = 0
 	for _, x := range t.members {

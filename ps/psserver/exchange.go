@@ -225,7 +225,6 @@ func (h *hostedRange) serveReplicaLocked(r *wire.Request, w responseTarget) {
 		return
 	}
 	p := contributionOf(r)
-	h.pushed.Add(4 * int64(len(r.Values)))
 	w.out.put(wire.Reply{ID: r.ID, Refused: h.mu.core.ApplyReplicated(&p)})
 	h.publishProgressLocked()
 }
