@@ -1,14 +1,10 @@
 package feature
 
 import (
-	"bytes"
-	"compress/flate"
-	"encoding/base64"
 	"encoding/json"
-	"io"
-	"strings"
 
 	"parley/internal/diagnostics/related"
+	"parley/internal/job"
 	"parley/internal/numeric/basis"
 	"parley/internal/param"
 	"parley/internal/rows/table"
@@ -49,20 +45,13 @@ type AdditiveModel struct {
 	Centers                map[uint32]float64 `json:",omitempty"` // what the model subtracts from some columns
 }
 
-// maxEarlier bounds the size of an unpacked WarmStartModel, in bytes of JSON.
-const maxEarlier = 1 << 30
-
 // Pack returns e as compressed JSON in base64.
 func (e *WarmStartModel) Pack() (string, error) {
 	text, err := json.Marshal(e)
 	if err != nil {
 		return "", err
 	}
-	var packed bytes.Buffer
-	w, _ := flate.NewWriter(&packed, flate.DefaultCompression) // the level is valid
-	_, _ = w.Write(text)                                       // to memory
-	_ = w.Close()
-	return base64.StdEncoding.EncodeToString(packed.Bytes()), nil
+	return job.PackEarlier(text), nil
 }
 
 // UnpackEarlier is the inverse of Pack. It returns nil for the empty text of a job without a warm
@@ -72,8 +61,7 @@ func UnpackEarlier(packed string) (*WarmStartModel, error) {
 		return nil, nil
 	}
 	e := new(WarmStartModel)
-	text := flate.NewReader(base64.NewDecoder(base64.StdEncoding, strings.NewReader(packed)))
-	if err := json.NewDecoder(io.LimitReader(text, maxEarlier)).Decode(e); err != nil {
+	if err := json.NewDecoder(job.ReadEarlier(packed)).Decode(e); err != nil {
 		return nil, param.Errorf(param.Corrupt, "the job's description of the earlier model is corrupt: %v", err)
 	}
 	if n := len(e.LabelNames); n > 0 && n != len(e.Labels) || len(e.Clip) != 0 && len(e.Clip) != 2 || e.Columns < 0 ||

@@ -16,9 +16,6 @@ func (j *Job) Canonical() []byte {
 	return panics.Must(json.Marshal(j)) // Validate rejects NaN and Inf
 }
 
-// MaxEarlier bounds Data.Earlier, so that a job and its manifests fit into one message.
-const MaxEarlier = 20 << 20
-
 var errTooLarge = param.Errorf(param.Invalid, "decode job: larger than 1 MiB")
 
 // WithoutEarlier returns the job without Data.Earlier and the pins of its sources, which are long and only needed to

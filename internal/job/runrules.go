@@ -68,7 +68,7 @@ func (r *Run) TopicsNeedLabel() bool { return r.Rules < 12 }
 func (r *Run) HasFixedDefaults() bool { return r.Rules < 13 }
 
 // WithDefaultsOf returns j as the release that has begun an earlier job would have read it, so that a changed default
-// does not make it another job.
+// or encoding does not make it another job.
 func (j *Job) WithDefaultsOf(earlier *Job) *Job {
 	former := *j
 	const then, now = 200, 1000 // the passes of lsi up to 0.5.0, and since
@@ -91,6 +91,9 @@ func (j *Job) WithDefaultsOf(earlier *Job) *Job {
 	if earlier.Run.HasFixedDefaults() && j.Search != nil && earlier.Search != nil && !earlier.Search.Baseline {
 		former.Search = new(*j.Search)
 		former.Search.Baseline = false
+	}
+	if sameEarlier(j.Data.Earlier, earlier.Data.Earlier) {
+		former.Data.Earlier = earlier.Data.Earlier
 	}
 	return &former
 }
