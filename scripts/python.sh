@@ -23,8 +23,8 @@ while :; do
 	esac
 	shift
 done
-if ! "$python" -c 'import ensurepip, sys, venv; sys.exit(sys.version_info < (3, 11))' 2>/dev/null; then
-	echo "skipped: the checks need $python in version 3.11 or later, with the modules venv and ensurepip"
+if ! "$python" -c 'import ensurepip, sys, venv; sys.exit(sys.version_info < (3, 14))' 2>/dev/null; then
+	echo "skipped: the checks need $python in version 3.14 or later, with the modules venv and ensurepip"
 	exit $unsuitable
 fi
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Longer checks of parley serve, on loopback. They need Linux and Python 3.11, and install their other dependencies.
+# Longer checks of parley serve, on loopback. They need Linux and Python 3.14, and install their other dependencies.
 #
 #   scripts/serving.sh clients            public clients get what parley predict prints
 #   scripts/serving.sh speed              requests and rows per second, compared with a constant response and scikit-learn

@@ -10,7 +10,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-packages=(python=3.11 pytorch-cpu=2.13 pandas polars pyarrow pytest pytest-timeout scikit-learn)
+packages=(python=3.14 pytorch-cpu=2.10 pandas polars pyarrow pytest pytest-timeout scikit-learn)
 
 # has_modules PYTHON MODULE... does not import the modules, which would take seconds.
 has_modules() {

@@ -110,7 +110,7 @@ class Case:
         self.parley.directory.mkdir()
         (self.parley.directory / "delay.yaml").write_text(JOB.format(output=self.output))
 
-    def copy(self, suffix: str) -> "Case":
+    def copy(self, suffix: str) -> Case:
         other = Case(self.root, self.buckets, f"{self.name}-{suffix}")
         shutil.copytree(self.files, other.files)  # with the extended attributes, in which the server keeps ETags
         return other

@@ -114,8 +114,9 @@ def descend(kind: str, x: Array, y: Array, margins: Array, w: Array, l2: Array) 
 
 def supervised(run: Run, random: np.random.Generator, case: list[str]) -> Outcome:
     solver, shape, kind, form, penalty = case
-    z = random.normal(size=(random.choice([500, 2000]), random.choice([6, 12, 30])))
-    truth = z @ random.normal(size=z.shape[1]) / np.sqrt(z.shape[1]) + np.cos(2 * z[:, 0]) / 2
+    rows, columns = int(random.choice([500, 2000])), int(random.choice([6, 12, 30]))
+    z = random.normal(size=(rows, columns))
+    truth = z @ random.normal(size=columns) / np.sqrt(columns) + np.cos(2 * z[:, 0]) / 2
     labels = {
         "linear": truth + 0.3 * random.normal(size=len(z)),
         "logistic": random.binomial(1, expit(2 * truth)),

@@ -77,7 +77,7 @@ class Learner:
             "hinge": LinearSVC(loss="hinge", intercept_scaling=3, max_iter=500, tol=0.03, random_state=0),
         }.get(kind, LogisticRegression(solver=solver, warm_start=True, tol=1e-6))
 
-    def fit(self, strength: float) -> "Learner":
+    def fit(self, strength: float) -> Learner:
         """Minimize the sum of the losses plus strength/2 times the squared norm of the coefficients."""
         if self.kind in ("linear", "poisson"):
             self.estimator.alpha = strength / (self.weight.sum() if self.kind == "poisson" else 1)

@@ -23,7 +23,7 @@ class Rows:
     weight: Array | None
     exposure: Array | None
 
-    def take(self, which: Array | slice) -> "Rows":
+    def take(self, which: Array | slice) -> Rows:
         weight, exposure = (None if values is None else values[which] for values in (self.weight, self.exposure))
         numbers, categories = self.numbers[which], self.categories[which]
         return Rows(numbers, categories, self.levels, self.label[which], self.truth[which], weight, exposure)

@@ -63,9 +63,9 @@ def labels(random: np.random.Generator, family: str, margin: Array) -> Array:
         case "softmax":
             return np.asarray(random.multinomial(1, softmax(np.outer(margin, [-1, 0, 1]), axis=1)).argmax(axis=1))
         case "poisson":
-            return random.poisson(np.exp(0.6 * margin))
+            return np.asarray(random.poisson(np.exp(0.6 * margin)))
         case "gamma":
-            return np.ceil(random.gamma(3, np.exp(0.5 * margin)))
+            return np.asarray(np.ceil(random.gamma(3, np.exp(0.5 * margin))))
     return np.round(2 * (margin + random.normal(size=len(margin))))
 
 
@@ -142,7 +142,7 @@ def penalized(runner: Runner, learner: str, seed: int) -> tuple[bool, str]:
     train, test, data = table[:rows], table[rows:], {"features": [{"numeric": name} for name in "abcd"]}
     estimator: Any = {
         "linear": Ridge(alpha=l2 * rows),
-        "logistic": LogisticRegression(C=1 / (l2 * rows), solver="newton-cholesky"),
+        "logistic": LogisticRegression(alpha=l2 * rows, solver="newton-cholesky"),
         "poisson": PoissonRegressor(alpha=l2, solver="newton-cholesky"),
     }.get(learner)
     if estimator is None:

@@ -1,7 +1,6 @@
 """What sets one generated problem apart from another, and how a seed draws it."""
 
 from dataclasses import asdict, dataclass
-from typing import TypeVar
 
 import numpy as np
 
@@ -9,8 +8,6 @@ KINDS = ["linear", "logistic", "poisson", "softmax", "hinge"]
 TABLES = ["csv", "tsv", "jsonl", "parquet", "arrow"]
 FORMATS = [*TABLES, "libsvm", "vw"]
 UNITS = [1e-6, 1e-3, 1e3, 1e6, 1e9]
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -75,7 +72,7 @@ class Dice:
     def __init__(self, seed: int) -> None:
         self.random = np.random.default_rng([seed, 0])
 
-    def pick(self, *values: T) -> T:
+    def pick[T](self, *values: T) -> T:
         return values[self.random.integers(len(values))]
 
     def between(self, low: int, high: int) -> int:

@@ -3,7 +3,7 @@
 import json
 import os
 import subprocess
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -42,7 +42,7 @@ def table(rng: np.random.Generator, rows: int, task: str, *, ties: bool = False,
     level = rng.poisson(0.4, rows)
     margin = bias + a + 0.5 * b + 0.3 * (city % 3 - 1) + 0.2 * level
     exposure = rng.uniform(0.2, 2, rows).round(2)
-    labels = {
+    labels: dict[str, Callable[[], Any]] = {
         "binary": lambda: (margin + rng.logistic(size=rows) > 0).astype(int),
         "number": lambda: (10 + 3 * margin + rng.normal(size=rows)).round(3),
         "count": lambda: rng.poisson(exposure * np.exp(margin / 2)),

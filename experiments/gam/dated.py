@@ -9,6 +9,7 @@ from typing import Any
 import lightgbm  # type: ignore[import-not-found,unused-ignore]
 import numpy as np
 import pandas as pd
+from numpy.typing import NDArray
 
 FAMILIES = ("level", "trending", "seasonal", "breaks")
 
@@ -63,7 +64,8 @@ def generate(seed: int) -> tuple[Any, Any]:
     ]
     n = days * daily
     day, share = np.arange(n) / daily, np.arange(n) / n
-    memory, size = np.exp(-1 / (daily * min(days / 50, random.choice([1, 5, 20])))), random.uniform(0.1, 0.6)
+    memory = np.exp(-1 / (daily * min(days / 50, int(random.choice([1, 5, 20])))))
+    size = random.uniform(0.1, 0.6)
     spells = random.normal(size=n) * size
     for i in range(1, n):
         spells[i] = memory * spells[i - 1] + np.sqrt(1 - memory**2) * spells[i]
@@ -76,6 +78,7 @@ def generate(seed: int) -> tuple[Any, Any]:
     if family == "breaks":
         at = random.uniform(0.15, 0.6)
         margin += change / 2 * (share > at if random.random() < 0.7 else np.minimum(share / at, 1))
+    y: NDArray[Any]
     if random.random() < 0.5:
         y, mean = random.poisson(20 * np.exp(margin + spells)), 20 * np.exp(margin + size**2 / 2)
     else:

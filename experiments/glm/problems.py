@@ -91,7 +91,7 @@ def _numbers(rng: np.random.Generator, p: Problem, n: int, columns: int) -> None
 
 def _categories(rng: np.random.Generator, p: Problem, n: int, listed: bool) -> None:
     for j in range(rng.integers(3) if n >= 400 else 0):
-        name, levels = f"c{j}", int(min(rng.choice([2, 5, 30]), n // 130))
+        name, levels = f"c{j}", min(int(rng.choice([2, 5, 30])), n // 130)
         cells = pd.Series(rng.choice([f"v{k:02}" for k in range(levels)], n))
         if rng.random() < 0.3:
             cells[rng.random(n) < 0.2] = None
@@ -153,7 +153,7 @@ def draw(seed: int, kind: str, sizes: tuple[int, ...], inference: bool) -> Probl
         p.table["w"] = rng.lognormal(0, 0.5, n) * rng.choice([1, 1, 1e-3, 1e4]) * (rng.random(n) > rng.choice([0, 0.1]))
         p.data["weight"] = "w"
     listed, p.data["features"] = rng.random() < 0.5, []
-    _numbers(rng, p, n, int(min(rng.choice([1, 3, 8, 25]), n // 40)))
+    _numbers(rng, p, n, min(int(rng.choice([1, 3, 8, 25])), n // 40))
     _categories(rng, p, n, listed)
     if not listed:
         del p.data["features"]

@@ -10,7 +10,7 @@ import time
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import quote
 
 import boto3
@@ -19,7 +19,6 @@ import requests
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
-T = TypeVar("T")
 ENV = os.environ
 WORK = Path(ENV["PIPELINE_DIR"])
 OUTPUTS = WORK / "outputs"
@@ -34,7 +33,7 @@ def check(holds: object, promise: str) -> None:
         sys.exit(1)
 
 
-def wait_for(what: str, probe: Callable[[], T | None], seconds: float = 1200) -> T:
+def wait_for[T](what: str, probe: Callable[[], T | None], seconds: float = 1200) -> T:
     deadline = time.monotonic() + seconds
     while time.monotonic() < deadline:
         with contextlib.suppress(OSError):

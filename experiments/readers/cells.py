@@ -88,7 +88,7 @@ def is_same(name: str, value: Any, cell: str | None, nan_is_null: bool) -> bool:
                 return bool(nanoseconds(cell) == value * of.unit)
             case "bytes":
                 return cell in (value.hex(), "\\x" + value.hex()) or cell.encode() == value
-    except (ValueError, InvalidOperation):
+    except ValueError, InvalidOperation:
         return False
     return bool(cell == value)
 

@@ -82,7 +82,7 @@ class Corpus:
         numbers = np.concatenate(self.files)
         unused = np.setdiff1d(np.arange(len(self.texts)), numbers)[: len(numbers) // 100]
         if len(self.files) > 1:
-            at = self.random.choice([at for at, file in enumerate(self.files) if len(file)])
+            at = int(self.random.choice([at for at, file in enumerate(self.files) if len(file)]))
             if how == "added":
                 at = len(self.files)
                 self.files.append(unused)
@@ -216,7 +216,7 @@ class Load(threading.Thread):
                 found, cosines = self.server.search(self.texts[n])
                 right = np.allclose(self.units[found] @ self.units[n], cosines, rtol=0, atol=ROUNDING)
                 self.failed += len(found) != TOP or not right
-            except (OSError, RuntimeError, http.client.HTTPException):
+            except OSError, RuntimeError, http.client.HTTPException:
                 self.failed += 1
             self.seconds.append(time.perf_counter() - began)
 

@@ -134,7 +134,7 @@ class Cluster(ExitStack):
         try:
             connection.request("GET", f"/v1/{what}")
             return list(json.load(connection.getresponse()).get(what) or [])
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             return []
         finally:
             connection.close()

@@ -23,7 +23,7 @@ class Load:
     server_bytes: dict[str, float]
 
     @staticmethod
-    def of(run: Run, trainer_cores: float, server_cores: float) -> "Load":
+    def of(run: Run, trainer_cores: float, server_cores: float) -> Load:
         def traffic(role: str) -> dict[str, float]:
             return {phase: sum(run.phases[phase].traffic[n] for n in run.nodes(role)) for phase in PHASES}
 

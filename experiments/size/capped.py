@@ -91,7 +91,7 @@ def run(command: list[str], log: Path, memory: int, core: int, seconds: float) -
                 child.kill()
 
 
-def watch(child: "subprocess.Popen[bytes]", group: Path, home: str, seconds: float) -> Cost:
+def watch(child: subprocess.Popen[bytes], group: Path, home: str, seconds: float) -> Cost:
     """Samples the memory and the scratch files of a process until it ends, and kills it after so many seconds."""
     cost, began, due = Cost(), time.monotonic(), 0.0
     while not (ended := os.wait4(child.pid, os.WNOHANG))[0]:

@@ -17,7 +17,7 @@ def own_memory(pid: int) -> int:
     """Resident bytes without mapped files, whose pages the system can drop; 0 of a process that has ended."""
     try:
         _, resident, files = map(int, Path(f"/proc/{pid}/statm").read_text().split()[:3])
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return 0
     return (resident - files) * os.sysconf("SC_PAGE_SIZE")
 

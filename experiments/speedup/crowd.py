@@ -23,7 +23,7 @@ IDLE_SECONDS = 10  # for which the nodes are measured before the job
 
 @dataclass
 class Node:
-    process: "subprocess.Popen[str]"
+    process: subprocess.Popen[str]
     address: str
     idle_share: float = 0  # of a core, which gossip and heartbeats take
     seconds_before: float = 0  # the processor time when the job began

@@ -53,7 +53,7 @@ class Limits:
 class Machine:
     """Cgroups, a network namespace and a directory, which run one process at a time."""
 
-    process: "subprocess.Popen[str]"
+    process: subprocess.Popen[str]
 
     def __init__(self, stack: ExitStack, switch: str, work: Path, number: int, limits: Limits) -> None:
         self.stack, self.switch, self.work, self.limits = stack, switch, work, limits

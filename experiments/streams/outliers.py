@@ -101,7 +101,7 @@ class Problem:
         noise = size if heavy else rng.normal(0, 10 ** rng.uniform(-1, 0), n)
         return np.asarray(unit * (margin + noise + rng.choice([0, 20])))
 
-    def changed(self, name: str, rows: slice, factor: float, shift: float = 0) -> "Problem":
+    def changed(self, name: str, rows: slice, factor: float, shift: float = 0) -> Problem:
         other = copy.copy(self)
         x = self.columns[name].copy()
         if rows.step:  # an outlier replaces a 0 too

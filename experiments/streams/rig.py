@@ -13,9 +13,8 @@ import time
 import urllib.request
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
-T = TypeVar("T")
 ROOT = Path(__file__).parents[2]
 DIR = Path(os.environ["STREAMS_DIR"])
 PORT = int(os.environ.get("PORT", "22000"))
@@ -31,7 +30,7 @@ def check(holds: object, claim: str) -> None:
         failures.append(claim)
 
 
-def wait_for(what: str, probe: Callable[[], T | None], seconds: float = 300) -> T:
+def wait_for[T](what: str, probe: Callable[[], T | None], seconds: float = 300) -> T:
     deadline = time.monotonic() + seconds
     while time.monotonic() < deadline:
         with contextlib.suppress(OSError):

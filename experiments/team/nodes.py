@@ -21,7 +21,7 @@ def own_memory_group() -> Path:
 class Node:
     """An agent that is restarted when it dies. It cannot see the users' files."""
 
-    def __init__(self, cluster: "Cluster", flags: Sequence[str], memory: int, disk: int) -> None:
+    def __init__(self, cluster: Cluster, flags: Sequence[str], memory: int, disk: int) -> None:
         self.cluster, number = cluster, len(cluster.nodes) + 1
         self.directory, self.deaths = cluster.work / f"node-{number}", 0
         self.bind = self.http = f"127.0.0.{number}:0"

@@ -40,7 +40,7 @@ class ALS(Estimator):
     item: str = "item"
     weight: str | None = None
 
-    def fit(self, X: Any, y: Any = None) -> "ALS":
+    def fit(self, X: Any, y: Any = None) -> ALS:
         """Learn from a table or path with a row for each event, or a sparse matrix of users by items.
 
         `y` is ignored.

@@ -172,7 +172,8 @@ def days_of(cells: pa.Array, zones: Sequence[str]) -> NDArray[np.float64]:
 
 def _days(local: pa.Array) -> NDArray[np.float64]:
     times = local.to_numpy(zero_copy_only=False).astype("datetime64[s]")
-    return np.where(np.isnat(times), np.nan, times.astype(np.int64) / SECONDS_PER_DAY)
+    days: NDArray[np.float64] = times.astype(np.int64) / SECONDS_PER_DAY
+    return np.where(np.isnat(times), np.nan, days)
 
 
 def id_of(value: Any) -> str:

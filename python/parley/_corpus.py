@@ -136,7 +136,7 @@ class Corpus:
         column_of = np.array(columns, np.int64)
         return Parts(self.rows, lambda: (part.matrix(column_of, width) for part in self._parts()))
 
-    def _add(self, document: Any, part: "_Part") -> None:
+    def _add(self, document: Any, part: _Part) -> None:
         if isinstance(document, str):
             self._expect(Form.TEXTS)
             part.add(text=document)
@@ -149,7 +149,7 @@ class Corpus:
         try:
             terms, values = _counted(items) if self.form is Form.TOKENS else _unzipped(items)
             new = {term for term in terms if term not in self.terms}
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             raise self._unsuitable(items) from None
         if not all(map(_is_token if self.form is Form.TOKENS else _is_id, new)):
             raise self._unsuitable(items)
@@ -186,14 +186,14 @@ class Corpus:
             "strings, or pairs of an integer from 0 and a finite number. Rows of numbers must be a matrix"
         )
 
-    def _store(self, part: "_Part") -> None:
+    def _store(self, part: _Part) -> None:
         values = np.asarray(part.values)
         self.weighted |= bool((values % 1).any())
         self.negative |= bool((values < 0).any())
         self._starts.append(self._file.tell())
         pickle.dump(part, self._file)
 
-    def _parts(self) -> Iterator["_Part"]:
+    def _parts(self) -> Iterator[_Part]:
         for start in self._starts:
             self._file.seek(start)
             yield pickle.load(self._file)
@@ -250,6 +250,6 @@ def _is_id(number: Any) -> bool:
 def _is_pair(item: Any) -> bool:
     try:
         ids, _ = _unzipped([item])
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return False
     return all(map(_is_id, ids))

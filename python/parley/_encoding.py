@@ -156,7 +156,8 @@ def _standardize(numbers: NDArray[np.float64], feature: Mapping[str, Any]) -> ND
         for step in feature.get("logs", []):
             numbers = np.log(numbers) if step == "log" else np.log1p(numbers)
     refuse(~missing & ~np.isfinite(numbers), "is not finite, or its logarithm is not, so it cannot be standardized")
-    return np.where(missing, 0, (numbers - feature.get("mean", 0)) / feature["deviation"])
+    standardized: NDArray[np.float64] = (numbers - feature.get("mean", 0)) / feature["deviation"]
+    return np.where(missing, 0, standardized)
 
 
 def _elements(spec: Mapping[str, Any]) -> list[str]:

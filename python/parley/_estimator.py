@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from fnmatch import fnmatchcase
-from typing import Any, TypeVar
+from typing import Any, Self
 
 import numpy as np
 import pyarrow as pa
@@ -36,8 +36,6 @@ from ._table import (
 from ._text import text_columns
 from ._train import SCHEDULER, train
 from ._unknown import advice_for
-
-Self = TypeVar("Self", bound="Estimator")
 
 # The parameters that are dicts of job keys.
 SECTIONS = ("data", "model", "optimizer", "run")
@@ -73,7 +71,7 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
         sections = {name: params[name] for name in SECTIONS if deep and name in params}
         return params | {key.replace(".", "__"): value for key, value in flatten(sections)}
 
-    def set_params(self: Self, **params: Any) -> Self:
+    def set_params(self, **params: Any) -> Self:
         """Set parameters, or single job keys: `model__rank=4` sets `model.rank`, and keeps the rest of `model`."""
         sections = tuple(f"{name}__" for name in SECTIONS if hasattr(self, name))
         known = self._get_param_names()

@@ -40,7 +40,7 @@ class Importances:
     def __getstate__(self) -> dict[str, Any]:
         return self.__dict__ | {"_sample": None}
 
-    def __deepcopy__(self, memo: object) -> "Importances":
+    def __deepcopy__(self, memo: object) -> Importances:
         return self
 
     def shares(self, model: Model) -> NDArray[np.float64]:

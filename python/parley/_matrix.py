@@ -28,7 +28,7 @@ class Matrix:
     weights: Any = None
 
     @classmethod
-    def of(cls, rows: Any, labels: Any = None, allow_nan: bool = False) -> "Matrix":
+    def of(cls, rows: Any, labels: Any = None, allow_nan: bool = False) -> Matrix:
         """Validate a user's matrix and labels."""
         reject_masked(rows)
         try:
@@ -47,7 +47,7 @@ class Matrix:
         """The size of the stored values and their indices."""
         return 8 * int(self.values.size)
 
-    def take(self, positions: Any) -> "Matrix":
+    def take(self, positions: Any) -> Matrix:
         """Copy some rows."""
         return Matrix(*(None if all_ is None else all_[positions] for all_ in (self.values, self.labels, self.weights)))
 

@@ -73,7 +73,7 @@ class Model:
         self._read(directory)
 
     @classmethod
-    def _just_trained(cls, output: StrPath) -> "Model":
+    def _just_trained(cls, output: StrPath) -> Model:
         """Load a model from our own temporary directory, without a process to verify it."""
         model = cls.__new__(cls)
         model._read(Path(output))
@@ -316,7 +316,7 @@ class Model:
         """
         if np.ndim(item) > 0:
             raise InputError("similar_items takes one item: call it for each")
-        name = int(item) if isinstance(item, float | np.floating) and item.is_integer() else item
+        name = int(item) if isinstance(item, float | np.floating) and float(item).is_integer() else item
         filters = item_filters(self._event_keys()["item"], candidates, items, exclude)
         return self._recommend(filters, None, f"--top={top}", f"--like={name}")
 
@@ -341,7 +341,7 @@ class Model:
         *,
         sample_weight: Any = None,
         by: str | Sequence[str] = (),
-        against: "Model | StrPath | None" = None,
+        against: Model | StrPath | None = None,
         threshold: float | None = None,
         importance: bool = False,
         require: str | Sequence[str] = (),

@@ -156,7 +156,7 @@ def _from_row(names: Sequence[object], cells: Sequence[Any], columns: Sequence[A
     row_type = _row_type(tuple(map(str, names)), tuple(map(type, plain)))
     try:
         row = pa.array([plain], row_type, from_pandas=True)
-    except (pa.ArrowException, OverflowError):  # It does not name the column.
+    except pa.ArrowException, OverflowError:  # It does not name the column.
         return _from_columns(names, columns)
     if all(cell is not None for cell in plain):
         return pa.Table.from_struct_array(row)
@@ -169,7 +169,7 @@ def _row_type(names: tuple[str, ...], kinds: tuple[type, ...]) -> pa.StructType:
 
 
 def _from_columns(names: Sequence[object], columns: Sequence[Any]) -> pa.Table:
-    return pa.Table.from_arrays(list(map(column_of, names, columns)), list(map(str, names)))
+    return pa.Table.from_arrays(list(map(column_of, names, columns, strict=True)), list(map(str, names)))
 
 
 def size_of(rows: Any) -> int:

@@ -6,7 +6,7 @@ import os
 from collections.abc import Mapping
 from dataclasses import KW_ONLY, dataclass
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any, Self
 
 import numpy as np
 import pyarrow as pa
@@ -26,8 +26,6 @@ from ._table import collected, content_of, is_table, table_of
 from ._terms import Bags, Vocabulary, vocabulary_for
 from ._unknown import explains_unknown
 from ._variance import Variance, variance_of, warn_of_rounding
-
-Self = TypeVar("Self", bound="TopicModel")
 
 # The keys of `data` that say nothing about the form of the rows, or about their columns.
 NEUTRAL_KEYS = {"holdout", "refit"}
@@ -54,7 +52,7 @@ class TopicModel(ClassNamePrefixFeaturesOutMixin, TransformerMixin, Estimator): 
     tolerance: float | None = None
     passes: int | None = None
 
-    def fit(self: Self, X: Any, y: Any = None) -> Self:
+    def fit(self, X: Any, y: Any = None) -> Self:
         """Find the topics of a matrix, a table, documents or a path. `y` is ignored.
 
         Documents are any iterable of strings, of lists of tokens, or of bags of words with the ids of `id2word`.
@@ -128,7 +126,7 @@ class TopicModel(ClassNamePrefixFeaturesOutMixin, TransformerMixin, Estimator): 
             return self.model_._vocabulary
         return earlier._vocabulary if earlier else None
 
-    def partial_fit(self: Self, X: Any, y: Any = None) -> Self:
+    def partial_fit(self, X: Any, y: Any = None) -> Self:
         """Update the topics with new rows, without forgetting the earlier ones. The first call is `fit`."""
         if not self.__sklearn_is_fitted__():
             return self.fit(X)
@@ -254,7 +252,7 @@ class LSI(TopicModel):
             if self.center and isinstance(rows, np.ndarray):
                 warn_of_rounding(rows)
 
-    def partial_fit(self, X: Any, y: Any = None) -> "LSI":
+    def partial_fit(self, X: Any, y: Any = None) -> LSI:
         """Update the topics with new rows, without forgetting the earlier ones. The first call is `fit`."""
         X = _repeatable(X)
         earlier = self._known_variance() if self.center and self.__sklearn_is_fitted__() else None

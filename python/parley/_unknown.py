@@ -3,10 +3,9 @@
 import difflib
 import functools
 import inspect
+from annotationlib import Format
 from collections.abc import Callable, Collection
-from typing import Any, TypeVar
-
-Class = TypeVar("Class", bound=type)
+from typing import Any
 
 # Each row has names of LightGBM, XGBoost, CatBoost or scikit-learn, the parameter that an estimator must have for the
 # row to apply, and the advice. Without advice, that parameter is the counterpart. The first row that applies is used.
@@ -97,7 +96,7 @@ def advice_for(name: str, parameters: Collection[str], accepted: Collection[str]
     return f"Parley has no counterpart, and takes {', '.join(sorted(accepted))}"
 
 
-def explains_unknown(cls: Class) -> Class:
+def explains_unknown[Class: type](cls: Class) -> Class:
     """Add advice to the TypeError for an unknown keyword. scikit-learn and type checkers still see the signatures."""
     for name in ("__init__", "fit", "predict"):
         if inspect.isfunction(method := vars(cls).get(name)):
@@ -107,7 +106,8 @@ def explains_unknown(cls: Class) -> Class:
 
 def checks_keywords(method: Callable[..., Any]) -> Callable[..., Any]:
     """Do the work of `explains_unknown` for one method."""
-    accepted = list(inspect.signature(method).parameters)[1:]
+    # An annotation may name the class that is being decorated, which cannot be looked up yet.
+    accepted = list(inspect.signature(method, annotation_format=Format.FORWARDREF).parameters)[1:]
 
     @functools.wraps(method)
     def checked(self: Any, *arguments: Any, **keywords: Any) -> Any:

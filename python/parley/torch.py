@@ -3,8 +3,6 @@
 This needs PyTorch, which `pip install 'parley[torch]'` installs, and which is imported only by `load`.
 """
 
-from __future__ import annotations
-
 import importlib
 from typing import TYPE_CHECKING, Any, Literal
 

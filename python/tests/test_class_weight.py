@@ -22,7 +22,7 @@ def test_class_weight_as_in_scikit_learn(matrix, class_weight, cuts):
     X, y = matrix[0], np.digitize(matrix[1], cuts)
     weight = 1 + np.arange(300) % 3 * y
     total = weight @ compute_class_weight(class_weight, classes=np.unique(y), y=y, sample_weight=weight)[y]
-    theirs = LogisticRegression(C=1 / (0.01 * total), class_weight=class_weight, tol=1e-10).fit(X, y, weight)
+    theirs = LogisticRegression(alpha=0.01 * total, class_weight=class_weight, tol=1e-10).fit(X, y, weight)
     ours = parley.Classifier(l2=0.01, tolerance=1e-6, class_weight=class_weight).fit(X, y, weight)
     assert ours.predict_proba(X) == pytest.approx(theirs.predict_proba(X), abs=1e-4)
 

@@ -18,7 +18,7 @@ from parley import LSI, Classifier, InputError, Regressor
 def test_logistic_with_weights(matrix, cuts):
     X, y, weight = matrix[0], np.digitize(matrix[1], cuts), np.arange(300) % 4
     ours = Classifier(l2=0.01, tolerance=1e-6).fit(X, y, sample_weight=weight)
-    theirs = LogisticRegression(C=1 / (0.01 * weight.sum()), tol=1e-10).fit(X, y, sample_weight=weight)
+    theirs = LogisticRegression(alpha=0.01 * weight.sum(), tol=1e-10).fit(X, y, sample_weight=weight)
     assert_allclose(ours.coef_, theirs.coef_, atol=1e-4)
     assert_allclose(ours.predict_proba(X), theirs.predict_proba(X), atol=1e-4)
 

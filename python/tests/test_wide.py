@@ -35,7 +35,7 @@ def train(command, X, y, **model):
 def test_l2(command, kind, classes):
     X, margins, random = problem(8000)
     y = (margins + random.gumbel(size=margins.shape))[:, :classes].argmax(axis=1)
-    peer = linear_model.LogisticRegression(C=1 / (L2 * len(y)), solver="newton-cg", tol=1e-8).fit(X, y)
+    peer = linear_model.LogisticRegression(alpha=L2 * len(y), solver="newton-cg", tol=1e-8).fit(X, y)
     optimum = log_loss(y, peer.predict_proba(X)) + L2 / 2 * (peer.coef_**2).sum()
     assert train(command, X, y, kind=kind, l2=L2) == pytest.approx(optimum, rel=1e-4)
 

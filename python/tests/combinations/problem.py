@@ -78,7 +78,7 @@ class Problem:
             m += (0.8 if has("slope") else 0.5) * x3 * (d - 1)
         if has("datetime"):
             f["t"] = when
-            m += 1.4 * (when.weekday >= 5) - 0.4
+            m += 1.4 * (when.day_of_week >= 5) - 0.4
         words = r.integers(0, 8, (n, 12))
         if has("text"):
             f["txt"] = [

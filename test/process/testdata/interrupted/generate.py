@@ -131,15 +131,15 @@ def run(folder: Path, *args: str) -> str:
     return done.stdout
 
 
-def start(folder: Path, *args: str) -> "subprocess.Popen[bytes]":
+def start(folder: Path, *args: str) -> subprocess.Popen[bytes]:
     return subprocess.Popen([BINARY, *args], cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
 
 
-def start_training(folder: Path, slow: int) -> "subprocess.Popen[bytes]":
+def start_training(folder: Path, slow: int) -> subprocess.Popen[bytes]:
     return start(folder, "train", "job.yaml", "--trainers", "1", "--chaos", f"slow=trainer-0:{slow}x")
 
 
-def start_cluster(folder: Path, slow: int) -> "subprocess.Popen[bytes]":
+def start_cluster(folder: Path, slow: int) -> subprocess.Popen[bytes]:
     group = ["--coordinators", "1"] if folder.name == "raft" else []
     flags = ["--bind", "127.0.0.1:0", "--data-dir", CWD + "node", "--cache-limit", "0", "--chaos", f"slow={slow}x"]
     home = folder / "remote" if folder.name == "unshared" else folder
@@ -165,7 +165,7 @@ def finished(folder: Path) -> bool:
     return any(any(folder.glob(pattern)) for pattern in ["out/model", outcome, "remote/" + outcome])
 
 
-def interrupt(folder: Path, spec: Job, rounds: int, begin: Callable[[Path, int], "subprocess.Popen[bytes]"]) -> int:
+def interrupt(folder: Path, spec: Job, rounds: int, begin: Callable[[Path, int], subprocess.Popen[bytes]]) -> int:
     """Kills a job after a fifth of its rounds, and returns the round of its checkpoint. Checkpoints are at least a
     second apart, so the job is slowed down until it has one in time."""
     least = rounds - 5 if folder.name == "lsi-measuring" else rounds / 5  # a pass of lsi has three rounds
