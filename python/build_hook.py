@@ -92,8 +92,8 @@ def platform_tag(system: str, machine: str) -> str:
     """Return where the binary runs. The interpreter's own tag may be one that PyPI refuses, or universal2."""
     if system == "linux" and machine in GO_ARCHITECTURES:  # a static binary needs no C library
         return ".".join(f"{kind}_{machine}" for kind in ("manylinux2014", "manylinux_2_17", "musllinux_1_1"))
-    if system == "darwin":  # the oldest macOS that Go 1.26 supports
-        return f"macosx_12_0_{machine}"
+    if system == "darwin":  # the oldest macOS that Go 1.27 supports
+        return f"macosx_13_0_{machine}"
     return re.sub(r"[-.]", "_", sysconfig.get_platform())
 
 

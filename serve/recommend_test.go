@@ -68,9 +68,9 @@ func TestBusinessRules(t *testing.T) {
 		`{"candidates":["Tron","Emma"]}`:                                               "Emma |",
 		`{"user":"007","new_items":["Jaws"]}`:                                          "Tron |",
 		`{"user":"new","new_items":["Tron","Alien"]}`:                                  "Dune |",
-		`{"like":"Alien"}`:                                                             "Dune |",
-		`{"like":"Alien","user":null,"exclude":["Dune"]}`:                              "Tron |",
-		`{"like":"Alien","candidates":["Alien","Emma"]}`:                               "Emma |",
+		`{"like":"Alien"}`: "Dune |",
+		`{"like":"Alien","user":null,"exclude":["Dune"]}`: "Tron |",
+		`{"like":"Alien","candidates":["Alien","Emma"]}`:  "Emma |",
 	} {
 		for _, response := range []string{
 			s.ask(films, `{"instances":[`+row+`]`+best).Body.String(),

@@ -130,7 +130,7 @@ func TestRecordedRequests(t *testing.T) {
 	s.metric("record_lines_total 603")
 	s.metric("record_queue_bytes 0")
 	for i, want := range []string{`"` + generated + `" `, `"a\nb" "a\nb"`, `"\"}�" "a\nb"`} {
-		if got := fmt.Sprintf("%s %s", lines[i]["request_id"], lines[i]["inference_id"]); got != want {
+		if got := string(lines[i]["request_id"]) + " " + string(lines[i]["inference_id"]); got != want {
 			t.Errorf("the ids are %s, want %s", got, want)
 		}
 	}

@@ -24,14 +24,14 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           # The key of the module and build cache. This file is part of it, since each workflow compiles other packages.
           cache-dependency-path: |
             **/go.sum
             .github/workflows/ci.yml
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version-file: .python-version
       - name: Install micromamba, with which .ci/run installs PyTorch
         uses: mamba-org/setup-micromamba@v2
         with:

@@ -26,12 +26,12 @@ jobs:
             { echo "$GITHUB_REF_NAME is not the Version of node/process.go" >&2; exit 1; }
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache: false # a release contains nothing that another run has compiled
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version-file: .python-version
       - run: scripts/package.sh "$RUNNER_TEMP/packages"
       - uses: actions/upload-artifact@v5
         with:

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"parley/internal/report/display"
 	"parley/node/exit"
@@ -46,6 +47,7 @@ var (
 // fittedHelp returns a help function that wraps the text of plain to the width of a terminal.
 func fittedHelp(plain func(*cobra.Command, []string)) func(*cobra.Command, []string) {
 	return func(c *cobra.Command, args []string) {
+		shortenSwitches(c)
 		columns := min(terminalWidth(), 100)
 		if columns == 0 {
 			plain(c, args)
@@ -59,6 +61,18 @@ func fittedHelp(plain func(*cobra.Command, []string)) func(*cobra.Command, []str
 			display.Printf("%s", display.Raw(line))
 		}
 	}
+}
+
+// shortenSwitches makes the help of a command list a boolean flag as --json, instead of --json[=true|false].
+// pflag adds that suffix for values with the method IsBoolFlag, which the wrapper hides.
+func shortenSwitches(c *cobra.Command) {
+	shorten := func(f *pflag.Flag) {
+		if f.Value.Type() == "bool" {
+			f.Value = struct{ pflag.Value }{f.Value}
+		}
+	}
+	c.LocalFlags().VisitAll(shorten)
+	c.InheritedFlags().VisitAll(shorten)
 }
 
 // completeCommands completes the next word of a command's name.

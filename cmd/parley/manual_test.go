@@ -62,6 +62,7 @@ func manual(root *cobra.Command) string {
 func describeCommand(b *strings.Builder, c *cobra.Command) {
 	text, codes := helpOf(c)
 	fmt.Fprintf(b, "\n## %s\n\n```\n%s\n```\n\n%s.\n\n%s\n\n", c.CommandPath(), c.UseLine(), c.Short, text)
+	shortenSwitches(c)
 	if flags := c.LocalFlags().FlagUsagesWrapped(120); flags != "" {
 		fmt.Fprintf(b, "Flags:\n\n```\n%s```\n\n", flags)
 	}

@@ -156,7 +156,7 @@ func TestVectorizerErrors(t *testing.T) {
 		{`"some","words"`, `"","some"`, "terms or columns are not sorted"},
 		{`"some","words"`, `"some"`, "each term or column must have one finite, non-negative IDF factor"},
 		{`,1]`, `,-1]`, "each term or column must have one finite, non-negative IDF factor"},
-		{`,1]`, `,1e999]`, "json: cannot unmarshal number 1e999 into Go struct field vectorizerJSON.factors of type float64"},
+		{`,1]`, `,1e999]`, "json: cannot unmarshal number 1e999 into vectorizerJSON.factors.1 of type float64"},
 	} {
 		damaged := strings.Replace(string(data), c.old, c.new, 1)
 		if damaged == string(data) {

@@ -11,8 +11,8 @@ import pytest
     [
         ("linux", "x86_64", "manylinux2014_x86_64.manylinux_2_17_x86_64.musllinux_1_1_x86_64"),
         ("linux", "aarch64", "manylinux2014_aarch64.manylinux_2_17_aarch64.musllinux_1_1_aarch64"),
-        ("darwin", "arm64", "macosx_12_0_arm64"),
-        ("darwin", "x86_64", "macosx_12_0_x86_64"),
+        ("darwin", "arm64", "macosx_13_0_arm64"),
+        ("darwin", "x86_64", "macosx_13_0_x86_64"),
     ],
 )
 def test_platform_tag(system: str, machine: str, tag: str) -> None:

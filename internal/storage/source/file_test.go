@@ -219,6 +219,8 @@ func TestFinalErrors(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newServer(t, data)
+			// net/http itself repeats a request that is dropped on a reused connection, which would be counted too.
+			s.Config.SetKeepAlivesEnabled(false)
 			f := open(t, quick(t, patient), strings.Replace(s.URL, "//", "//user:secret@", 1)+"/data.bin?token=secret#secret")
 			s.play(c.script...)
 			_, err := f.ReadAt(make([]byte, 500), 500)

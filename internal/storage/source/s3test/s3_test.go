@@ -293,7 +293,7 @@ func TestErrors(t *testing.T) {
 		{good, b + "/x*", "no object matches"},
 		{client(gateway, key, "wrong-secret"), b + "/data", "denies access (403 SignatureDoesNotMatch) to the credentials in AWS_ACCESS_KEY_ID"},
 		{client(gateway, key, "wrong-secret"), b + "/", "denies access (403 SignatureDoesNotMatch)"},
-		{client(gateway, "nobody", "wrong-secret"), b + "/data", "rejected the request (404 XAdminUserNotFound)"},
+		{client(gateway, "nobody", "wrong-secret"), b + "/data", "denies access (403 InvalidAccessKeyId)"},
 		{client(gateway, "", ""), b + "/data", "denies access (403 AccessDenied) to an anonymous request"},
 	} {
 		_, err := c.r.List(context.Background(), c.url)
