@@ -130,11 +130,15 @@ func (h *nativeHDFS) get(ctx context.Context, at location, _ string, from, to in
 }
 
 func (h *nativeHDFS) open(s *hdfsSession, at location, from, to int64) (*rangeResponse, error) {
-	f, err := s.Open("/" + at.key)
+	info, err := s.Stat("/" + at.key)
 	if err != nil {
 		return nil, err
 	}
-	if err := checkReadable(at, f.Stat()); err != nil {
+	if err := checkReadable(at, info); err != nil {
+		return nil, err
+	}
+	f, err := s.Open("/" + at.key)
+	if err != nil {
 		return nil, err
 	}
 	body := bufio.NewReader(f)
@@ -155,9 +159,9 @@ func (h *nativeHDFS) open(s *hdfsSession, at location, from, to int64) (*rangeRe
 	return node.answer(&hdfsBody{io.LimitReader(body, to-from), s}, from, to), nil
 }
 
-// checkReadable rejects directories, and files whose blocks do not hold their bytes as they are. The
-// client would take the stripes of an erasure-coded file for whole blocks, and give those of an
-// encrypted file without decrypting them.
+// checkReadable rejects directories, and files whose blocks do not hold their bytes as they are. It comes before
+// opening a file: the client refuses an erasure-coded one with an error that names no remedy, and for an encrypted one
+// it would call a key server that Parley has no settings for.
 func checkReadable(at location, info os.FileInfo) error {
 	const remedy = "which hdfs:// cannot read: give it as webhdfs://NAMENODE:9870/PATH"
 	switch status := info.Sys().(*hdfs.FileStatus); {
