@@ -4,7 +4,7 @@
 #
 #   scripts/stores.sh NAME [DIR]     NAME is kudu, hbase, mongodb, neo4j, hdfs, azure or google. The server is kept in DIR (default: ~/.cache/parley-stores)
 #
-# mongodb needs micromamba, azure needs Node.js, and kudu, hbase, neo4j and hdfs need Java 17 and Maven. azure and google are emulators.
+# mongodb needs micromamba, azure needs Node.js, and kudu, hbase, neo4j and hdfs need Java and Maven: kudu and hbase Java 17, since they fail on 25. azure and google are emulators.
 set -euo pipefail
 export CGO_ENABLED=0 # as in README, so that its compiled packages are reused
 repo=$(cd "$(dirname "$0")/.." && pwd)

@@ -21,6 +21,7 @@ jobs:
       fail-fast: false
       matrix:
         # packages are installed with apt. root is for network namespaces and mounts.
+        # java is 17 for the servers whose pinned versions are not made for 25.
         include:
           - {command: scripts/cross.sh neon windows darwin rest, packages: qemu-user}
           - {command: scripts/same-bits.sh, packages: qemu-user}
@@ -37,11 +38,11 @@ jobs:
           - {command: scripts/serving.sh clients}
           - {command: scripts/serving.sh limits, packages: wrk}
           - {command: scripts/serving.sh swaps, packages: wrk}
-          - {command: scripts/spark.sh, java: true}
-          - {command: scripts/stores.sh kudu, java: true}
-          - {command: scripts/stores.sh hbase, java: true}
-          - {command: scripts/stores.sh neo4j, java: true}
-          - {command: scripts/stores.sh hdfs, java: true}
+          - {command: scripts/spark.sh, java: "17"}
+          - {command: scripts/stores.sh kudu, java: "17"}
+          - {command: scripts/stores.sh hbase, java: "17"}
+          - {command: scripts/stores.sh neo4j, java: "25"}
+          - {command: scripts/stores.sh hdfs, java: "25"}
           - {command: scripts/stores.sh mongodb, micromamba: true}
           - {command: scripts/stores.sh azure}
           - {command: scripts/stores.sh google}
@@ -63,7 +64,7 @@ jobs:
         uses: actions/setup-java@v5
         with:
           distribution: temurin
-          java-version: "25"
+          java-version: ${{ matrix.java }}
       - if: matrix.micromamba
         uses: mamba-org/setup-micromamba@v2
         with:
