@@ -24,14 +24,15 @@ import (
 )
 
 // takePeriodic begins a checkpoint if one is due, at a version no later than target, the round at which the workers
-// will next halt. If the job was asked to stop and its final checkpoint has ended, it stops the job.
-func (b *checkpointer) takePeriodic(target param.Round) {
+// will next halt. If the job was asked to stop and its final checkpoint has ended, it stops the job. reached is a
+// version that the workers have computed although no range may have it yet, or 0.
+func (b *checkpointer) takePeriodic(target param.Round, reached param.Version) {
 	// A checkpoint that was scheduled beyond the round at which the method has converged would never be written.
 	b.dropUnreachable(target)
 	if b.ranges.moving == nil && b.running == nil && !b.mayStop {
 		due := b.phase == Training && (b.now.Sub(b.lastEnded) >= b.interval() || b.urgent())
 		if b.offReason == "" && !b.inTrial() && (b.stopReason != "" || due) {
-			b.begin(param.Version(target))
+			b.begin(reached, param.Version(target))
 		}
 	}
 	if b.mayStop {
@@ -57,10 +58,10 @@ func (b *checkpointer) interval() time.Duration {
 	return min(max(every, costFactor*b.lastDuration), longestPause)
 }
 
-// begin starts a checkpoint at a version that no range has reached yet, and at most until. It does nothing if there is
-// nothing new to save.
-func (b *checkpointer) begin(until param.Version) {
-	ahead := b.ranges.newest()
+// begin starts a checkpoint at a version that no range has reached yet, at least reached and at most until. It does
+// nothing if there is nothing new to save.
+func (b *checkpointer) begin(reached, until param.Version) {
+	ahead := max(b.ranges.newest(), reached)
 	last := b.newest()
 	if ahead == 0 { // there is nothing to keep yet
 		b.endPending()

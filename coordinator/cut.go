@@ -113,6 +113,14 @@ func (c *workerSet) furthestRound() param.Round {
 	return round
 }
 
+// computedVersion returns the version that the step in progress will make, or 0 before any step is done.
+func (c *workerSet) computedVersion() param.Version {
+	if round := c.furthestRound(); round > 0 {
+		return param.Version(round + 1)
+	}
+	return 0
+}
+
 // postponeCut moves a cut that some worker had passed when it got the order, or at which the model is much worse than
 // it has been. All workers are assigned again, since they may have ended at the old one.
 func (t *trainingWorkflow) postponeCut() {

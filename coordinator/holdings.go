@@ -15,6 +15,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/job"
 	"parley/internal/param"
 )
 
@@ -117,6 +118,8 @@ type NodeLoad struct {
 	Workers int
 	// Ranges counts parameter ranges, without replicas.
 	Ranges int
+	// GPUs counts the model processes that compute on its GPUs, or soon will.
+	GPUs int
 	// Reservations counts the jobs that have chosen the node as one of the limited number that they may use
 	// (NodeLimits).
 	Reservations int
@@ -139,6 +142,17 @@ func (p *Placement) Loads() map[param.NodeID]NodeLoad {
 	}
 	for _, node := range slices.Concat(p.reserved.trainers, p.reserved.servers) {
 		loads[node] = NodeLoad{Workers: loads[node].Workers, Ranges: loads[node].Ranges, Reservations: 1}
+	}
+	if p.job.Model.Device == job.CUDA {
+		workers := countByNode(p.workers.homes())
+		for _, node := range p.reserved.trainers {
+			load := loads[node]
+			load.GPUs = 1 // also while it reads the data
+			if x := p.members.find(node); x != nil {
+				load.GPUs = max(1, min(workers[node], x.GPUs))
+			}
+			loads[node] = load
+		}
 	}
 	return loads
 }

@@ -13,6 +13,7 @@ package coordinator
 // second, and for other inputs that may change something.
 
 import (
+	"cmp"
 	"time"
 
 	"parley/internal/job"
@@ -77,6 +78,9 @@ func New(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now time.T
 	m.activity = activityMeter{jobParts: parts, flow: m.flow, usage: &m.usage}
 	m.timeline = timelineRecorder{jobParts: parts}
 	m.placement.bounds = NodeLimits{Servers: j.Run.MaxServers, Trainers: j.Run.MaxTrainers}
+	if j.Model.Device == job.CUDA { // each trainer takes a GPU, even one without a worker
+		m.placement.bounds.Trainers = cmp.Or(j.Run.MaxTrainers, j.Run.Workers)
+	}
 	if j.Run.Checkpoint.Interval() == 0 {
 		m.checkpoints.offReason = "run.checkpoint is off"
 	}

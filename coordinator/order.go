@@ -32,6 +32,8 @@ type Member struct {
 	Server bool
 	// Cores is the number of cores that it may use, a fraction under a CPU quota. 0 stands for 1.
 	Cores float64
+	// GPUs is the number of GPUs that it may use.
+	GPUs int
 	// Home says that this is the coordinator's own node.
 	Home bool
 	// OtherRules says that the node runs a release whose arithmetic, division of work or messages differ from the

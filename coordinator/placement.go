@@ -164,8 +164,8 @@ func (p *Placement) checkTrainers() {
 	if waited > p.limits.Trainer && (!p.isEndless() || p.members.any(isTrainer)) {
 		// The servers still have the parameters, so a last checkpoint is written. The hints name the nodes that would
 		// do, were they not of another release or unreachable.
-		p.checkpoints.failAfterCheckpoint(fmt.Errorf("no trainer has been available for %v%s%s",
-			p.limits.Trainer, p.upgradeHint(), p.unreachableHint()))
+		p.checkpoints.failAfterCheckpoint(fmt.Errorf("no trainer has been available for %v%s%s%s",
+			p.limits.Trainer, p.gpuHint(), p.upgradeHint(), p.unreachableHint()))
 	}
 }
 

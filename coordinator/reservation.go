@@ -12,6 +12,7 @@ import (
 	"cmp"
 	"slices"
 
+	"parley/internal/job"
 	"parley/internal/param"
 )
 
@@ -63,6 +64,8 @@ const (
 	// than the node that the job has reckoned with. The ranks are powers of two that are far enough apart for each
 	// criterion to outweigh those below it, and the last one any realistic load.
 	poorHostRank = 1 << 30
+	// takenGPURank is added, in a job that needs a GPU, for each process that other jobs have on every GPU of the node.
+	takenGPURank = 1 << 26
 	// reservedRank is added for each other job that has reserved the node.
 	reservedRank = 1 << 21
 	// unpreparedRank is added for a node that has yet to open the data or to pass the probe of the storage.
@@ -86,7 +89,11 @@ func (p *Placement) trainerRank(node param.NodeID) int {
 	} else if p.bounds.Gathered && node != p.firstReader {
 		rank += rowlessRank
 	}
-	if p.members.find(node).trainer != prepared {
+	x := p.members.find(node)
+	if p.job.Model.Device == job.CUDA {
+		rank += others.GPUs / max(1, x.GPUs) * takenGPURank
+	}
+	if x.trainer != prepared {
 		rank += unpreparedRank
 	}
 	return rank

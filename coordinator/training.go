@@ -79,7 +79,7 @@ func (t *trainingWorkflow) advance() {
 		// target.
 		t.curve.checkPause()
 		t.postponeCut()
-		t.checkpoints.takePeriodic(t.nextHalt())
+		t.takeCheckpoints()
 		switch { // the job may have stopped
 		case t.phase == Training && t.workers.finished():
 			t.startEvaluation()
@@ -93,7 +93,22 @@ func (t *trainingWorkflow) advance() {
 }
 
 // whileIdle takes the checkpoints, which fall due by the clock alone.
-func (t *trainingWorkflow) whileIdle() { t.checkpoints.takePeriodic(t.nextHalt()) }
+func (t *trainingWorkflow) whileIdle() { t.takeCheckpoints() }
+
+// takeCheckpoints begins a checkpoint if one is due. A worker that takes many steps in a round would skip its version,
+// so it is released there. It then goes on under a new term, while the checkpoint is written.
+func (t *trainingWorkflow) takeCheckpoints() {
+	b := t.checkpoints
+	if !t.job.StepsOnWorker() {
+		b.takePeriodic(t.nextHalt(), 0)
+		return
+	}
+	running := b.running
+	b.takePeriodic(t.nextHalt(), t.workers.computedVersion())
+	if b.running != nil && b.running != running {
+		t.workers.releaseAt(param.Round(b.running.Version))
+	}
+}
 
 // tick measures the speed of training, and makes the decisions that depend on the clock.
 func (t *trainingWorkflow) tick() {

@@ -16,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
@@ -84,9 +85,17 @@ const (
 func (m *waitTracker) waitsFor(takeover *coordinatorTakeover) (owner, why string) {
 	owner, why = m.waitsForInPhase(takeover)
 	if owner == clusterOwner && takeover == nil {
-		why += m.placement.upgradeHint() + m.unreachableHint()
+		why += m.placement.gpuHint() + m.placement.upgradeHint() + m.unreachableHint()
 	}
 	return owner, why
+}
+
+// gpuHint says that a job lacks a trainer because it needs a GPU, or is "".
+func (p *Placement) gpuHint() string {
+	if p.job.Model.Device != job.CUDA || p.members.any(isTrainer) {
+		return ""
+	}
+	return "; model.device is cuda, but no trainer has a GPU: add one, or check nvidia-smi and CUDA_VISIBLE_DEVICES on the nodes"
 }
 
 // upgradeHint says that there are nodes whose release cannot work on the job, or is "". Such nodes have OtherRules of

@@ -15,7 +15,7 @@ func newMinibatch(s Settings) (Method, error) {
 	if s.Job.Model.About().RunsCode {
 		return newSectioned(s)
 	}
-	settings := s.optim()
+	settings := s.Optimizer()
 	rule, err := optim.New(settings)
 	// Streams publish an average of the weights, except with FTRL, whose exact zeros the average would lose.
 	if kind := s.Job.Optimizer.Kind; err == nil && s.Job.IsStream() && kind != "ftrl" {
@@ -60,8 +60,8 @@ func OwnState(m Method) func(pulled []float32) ([]float32, int) {
 	}
 }
 
-// optim returns the settings of the job's update rule.
-func (s Settings) optim() optim.Settings {
+// Optimizer returns the settings of the job's update rule.
+func (s Settings) Optimizer() optim.Settings {
 	j, o, each := s.Job, s.Job.Optimizer, int64(s.PerEpoch)
 	schedule := optim.Schedule{Kind: o.Schedule, Warmup: o.Warmup * float64(each), Rounds: each * int64(j.Run.Epochs),
 		Every: each * int64(o.StepEvery), Factor: o.StepFactor}

@@ -27,7 +27,7 @@ func newSectioned(s Settings) (Method, error) {
 	var rules sectioned
 	end := param.Key(0)
 	for _, section := range kind.Sections(s.Job.Model.Module) {
-		settings := s.optim()
+		settings := s.Optimizer()
 		if section.Width > 0 {
 			settings.Rate = cmp.Or(s.Job.Optimizer.TableRate, settings.Rate)
 		}
@@ -35,8 +35,16 @@ func newSectioned(s Settings) (Method, error) {
 		if err != nil {
 			return nil, err
 		}
-		if section.Role != usermodel.Parameter {
+		switch {
+		// Buffers have no accumulators, but get as many slots as the parameters, so that a round's state has one layout.
+		case s.Job.StepsOnWorker() && section.Role != usermodel.Frozen:
+			rule = optim.Replace{Floats: rule.Slots()}
+		case s.Job.StepsOnWorker(): // no round has a frozen tensor, but its range must accept their steps
+			rule = optim.Replace{Floats: 1}
+		case section.Role != usermodel.Parameter:
 			rule = optim.MeanChange{}
+		case section.Width > 0:
+			rule = optim.ForTables(rule)
 		}
 		end += param.Key(section.Keys())
 		rules = append(rules, sectionRule{end, rule})
@@ -44,7 +52,9 @@ func newSectioned(s Settings) (Method, error) {
 	return rules, nil
 }
 
-func (sectioned) Pulled() int                            { return 1 }
+// Pulled returns that of the first section, which is trained.
+func (m sectioned) Pulled() int { return m[0].rule.Pulled() }
+
 func (sectioned) Worker(*trainer.Host) trainer.FullBatch { return nil }
 
 // Server returns nil for keys that the model does not have, which ps.Spec.Validate rejects.

@@ -308,7 +308,7 @@ func (n *Node) assemble() {
 	if n.hasRole(Coordinator) {
 		modelFiles = func(id param.JobID) (*artifact.Prepared, error) { return n.coord.ModelFiles(id) }
 	}
-	n.agent = agent.New(agent.Config{ModelFiles: modelFiles, Certificate: certificate, Share: share, Node: n.name, Label: n.config.Label, Roles: n.config.Roles, Bind: n.address, Version: n.config.Version, Cores: usableCores(),
+	n.agent = agent.New(agent.Config{ModelFiles: modelFiles, Certificate: certificate, Share: share, Node: n.name, Label: n.config.Label, Roles: n.config.Roles, Bind: n.address, Version: n.config.Version, Cores: usableCores(), GPUs: n.usableGPUs(),
 		Blocks: n.config.Blocks, StageLimit: n.config.StageLimit, Exec: n.config.Exec, Permit: n.permit, Remote: n.remote, Store: busy.reason, Memory: guard, Resources: n.resources.Load, Counters: countersOf(interfaceOf(n.listener.Addr())), Checkpoints: n.remote.Checkpoints, Model: n.remote.Model, Deliver: n.deliver, DataDir: n.config.DataDir, Network: n.workNetwork(), Ranges: ranges, Library: library, Embedded: n.config.Library != nil, Logger: logger,
 		MemoryLimit: limit, Predecessor: predecessorIn(n.config.DataDir),
 		Hearing: n.hearing, Monitor: n.monitor, Uploads: n.uploads, Unattended: n.config.Unattended, Replaced: n.members.Replaced, Superseded: n.superseded, Coordinator: func() string { bind, _ := n.members.Coordinator(); return bind }})

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"parley/internal/process/clock"
+	"parley/internal/process/gpu"
 	"parley/internal/storage/diskspace"
 	"parley/node/upload"
 	parleyv1 "parley/proto/parley/v1"
@@ -122,6 +123,19 @@ func countersOf(device string) func() *parleyv1.Counters {
 		return &parleyv1.Counters{Process: processID, Cpu: int64(u.cpu), Sent: max(0, u.sent), Received: max(0, u.received),
 			MachineIdle: int64(machineIdle()), Uptime: int64(time.Since(processStart))}
 	}
+}
+
+// usableGPUs returns how many GPUs the node has for PyTorch modules.
+func (n *Node) usableGPUs() int {
+	switch {
+	case !n.config.Exec || !slices.Contains(n.config.Roles, Trainer):
+		return 0
+	// Listing them may take a second, which most commands need not spend. A job within one process has no other node to
+	// wait for, and fails at once if its module finds no GPU.
+	case n.config.Library != nil:
+		return 1
+	}
+	return len(gpu.Visible())
 }
 
 // usableCores returns how many cores the process may keep busy. Under a CPU quota that can be a fraction, which

@@ -97,7 +97,7 @@ func (r *Range) applyAsync(p *Push) (advanced bool) {
 	r.total.add(LossTally{p.Rows, p.Loss})
 	advanced = a.tick(p.Worker, param.Round(r.version))
 	if advanced {
-		r.advance()
+		r.advance(1)
 	}
 	return advanced
 }

@@ -55,12 +55,13 @@ type snapshotHeader struct {
 
 // handoverHeader has the fields of a Handover that do not grow with the range.
 type handoverHeader struct {
-	Snapshot snapshotHeader `json:"snapshot"`
-	Undo     bool           `json:"undo"`    // there are sections with the previous version
-	Workers  int            `json:"workers"` // the number of workers in the partial sum
-	Tally    tallyHeader    `json:"tally"`   // the rows and loss of the partial sum
-	Terms    []param.Term   `json:"terms"`   // by worker
-	Pushes   []pushHeader   `json:"pushes"`  // the contributions that are not in the partial sum
+	Snapshot  snapshotHeader `json:"snapshot"`
+	Undo      bool           `json:"undo"`                 // there are sections with the previous version
+	UndoSteps param.Round    `json:"undo_steps,omitempty"` // UndoRecord.Steps
+	Workers   int            `json:"workers"`              // the number of workers in the partial sum
+	Tally     tallyHeader    `json:"tally"`                // the rows and loss of the partial sum
+	Terms     []param.Term   `json:"terms"`                // by worker
+	Pushes    []pushHeader   `json:"pushes"`               // the contributions that are not in the partial sum
 }
 
 // pushHeader has the fields of a Push with the same names. Its Offsets and Change are sections. A push may be the sum
@@ -132,6 +133,7 @@ func (h *Handover) Encode() (header []byte, sections []Section) {
 	}
 	sections = h.Snapshot.sections()
 	if u := h.Undo; u != nil {
+		head.UndoSteps = u.Steps
 		sections = append(sections, unlessNil("undo.offsets", u.Offsets)...)
 		sections = append(sections, Section{"undo.values", bytesOf(u.Values)})
 	}
@@ -158,7 +160,11 @@ func DecodeHandover(header []byte, sections ...Section) (*Handover, error) {
 	d := sectionDecoder{sections: sections}
 	h := &Handover{Snapshot: d.snapshot(head.Snapshot), Terms: head.Terms}
 	if head.Undo {
-		h.Undo = &UndoRecord{Offsets: optional[uint32](&d, "undo.offsets"), Values: required[float32](&d, "undo.values")}
+		h.Undo = &UndoRecord{
+			Steps:   head.UndoSteps,
+			Offsets: optional[uint32](&d, "undo.offsets"),
+			Values:  required[float32](&d, "undo.values"),
+		}
 	}
 	h.Sum = PartialSum{
 		Workers: head.Workers,

@@ -29,7 +29,7 @@
 //   - spec.go has the configuration of a range, message.go its requests and responses, and range.go the Range itself.
 //   - workers.go fences requests by their terms. pull.go holds and answers pulls.
 //   - push.go checks and accepts contributions. round.go sums them in BSP, and async.go tracks the workers in SSP and
-//     ASP.
+//     ASP. steps.go has the rounds in which a single worker takes several optimizer steps.
 //
 // An update rule (package optim) works on one of three parameter stores, whose interfaces are in parameters.go:
 //

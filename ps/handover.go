@@ -31,8 +31,9 @@ type Handover struct {
 // UndoRecord has the previous values of the parameters that the last round changed. With it a range can read
 // the previous version.
 type UndoRecord struct {
-	Offsets []uint32  // the changed columns, ascending; nil for all of the span
-	Values  []float32 // the slots that workers pull, slot-major; under a full-batch method, the result of State.Undo
+	Steps   param.Round // from the previous version to the current one; 0 stands for 1
+	Offsets []uint32    // the changed columns, ascending; nil for all of the span
+	Values  []float32   // the slots that workers pull, slot-major; under a full-batch method, the result of State.Undo
 }
 
 // columns returns the offsets of the record, in a span of n columns.
@@ -67,7 +68,7 @@ func (r *Range) ReplicaState(s *Snapshot, undo bool) *Handover {
 	h := &Handover{Snapshot: s, Terms: make([]param.Term, r.spec.Workers)}
 	// hasPrevious says that the range can still read its previous version. It cannot at version 0, or after a restore.
 	if undo && r.round != nil && r.round.hasPrevious {
-		h.Undo = r.round.parameters.undo()
+		h.Undo = r.round.undo()
 	}
 	return h
 }
@@ -89,11 +90,18 @@ func (g *roundCollector) handOver(h *Handover) {
 	h.Sum.Workers = g.next
 	h.Sum.Tally = g.tally
 	if g.hasPrevious {
-		h.Undo = g.parameters.undo()
+		h.Undo = g.undo()
 	}
 	for _, p := range g.held() {
 		h.Pushes = append(h.Pushes, p.clone())
 	}
+}
+
+// undo returns a copy of what the last round has overwritten.
+func (g *roundCollector) undo() *UndoRecord {
+	u := g.parameters.undo()
+	u.Steps = g.lastSteps
+	return u
 }
 
 // held returns the contributions that are not in the parameters' sum, by worker.
@@ -130,6 +138,9 @@ func Adopt(spec Spec, h *Handover) (*Range, error) {
 // adopt is the inverse of handOver, for a handover that has been validated.
 func (g *roundCollector) adopt(h *Handover) {
 	g.hasPrevious = h.Undo != nil
+	if g.hasPrevious {
+		g.lastSteps = max(1, h.Undo.Steps)
+	}
 	g.parameters.resume(&h.Sum, h.Undo)
 	g.next = h.Sum.Workers
 	g.tally = h.Sum.Tally

@@ -35,6 +35,7 @@ type Push struct {
 	Term    param.Term   // the term of Worker
 	Others  []param.Term // the terms of the team's other workers, Worker+1 and so on; empty for a single worker
 	Round   param.Round  // the round that it contributes to
+	Steps   param.Round  // the number of optimizer steps in that round (steps.go); 0 stands for 1
 	Offsets []uint32     // the columns that it touches, as in Pull
 	Change  []float32    // their values, slot-major; a full-batch method appends scalars, and the range may overwrite it
 	Rows    int64        // the number of rows that the worker learned from in the round

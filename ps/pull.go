@@ -117,7 +117,7 @@ func (r *Range) checkPull(p *Pull) error {
 		return r.spec.errorf(param.Invalid, "worker %d pulls version %d at version %d", p.Worker, p.Round, r.version)
 	// The asynchronous modes answer any older round with the current values. hasPrevious is false at version 0 and
 	// after a restore from a checkpoint.
-	case r.async != nil || p.Round >= version || p.Round+1 == version && r.round.hasPrevious:
+	case r.async != nil || p.Round >= version || r.round.hasPrevious && p.Round == r.previousRound():
 		return nil
 	}
 	return r.spec.errorf(param.Stale, "worker %d pulls version %d, which is no longer available at version %d",
@@ -140,6 +140,9 @@ func (r *Range) respond(p *Pull, ticket PullTicket) PullResponse {
 // which a single offset names a chunk of its parameters. Otherwise it is the pulled slots of the columns, followed by
 // the attachment, if any.
 func (r *Range) read(p *Pull) []float32 {
+	if len(p.Offsets) == 0 && r.spec.replaces() {
+		return r.stepsAhead(p)
+	}
 	before := r.round != nil && p.Round < param.Round(r.version)
 	if state, ok := stateOf(r.parameters).(PackedState); ok {
 		return state.Pack(p.Offsets, before, p.allocate)

@@ -1,6 +1,8 @@
 package ps
 
 import (
+	"cmp"
+
 	"parley/internal/linalg"
 	"parley/internal/param"
 )
@@ -127,7 +129,7 @@ func (r *Range) isDuplicate(p *Push) (bool, error) {
 
 // check returns an error if a contribution is for the wrong round, is malformed, or has NaN or Inf.
 func (r *Range) check(p *Push) error {
-	if err := r.checkRound(p); err != nil {
+	if err := cmp.Or(r.checkRound(p), r.spec.checkSteps(p.Round, p.steps())); err != nil {
 		return err
 	}
 	values := p.Change
@@ -197,9 +199,10 @@ func (r *Range) apply() {
 	// penalized is the number of leading keys of the range that are regularized.
 	r.round.parameters.apply(round, r.spec.penalized())
 	r.round.hasPrevious = true
-	r.applied++
+	r.round.lastSteps = max(1, r.round.steps)
+	r.applied += int64(r.round.lastSteps)
 	r.total.add(r.round.tally)
-	r.advance()
+	r.advance(r.round.lastSteps)
 	if r.spec.endsEpoch(r.version) {
 		r.progress.recordEpoch(r.solver(), len(r.tallies), r.round.tally.Rows, before)
 	}
@@ -211,9 +214,9 @@ func (t *LossTally) add(x LossTally) {
 	t.Loss += x.Loss
 }
 
-// advance increments the version, and records the tally at the end of an epoch.
-func (r *Range) advance() {
-	r.version++
+// advance raises the version by a number of steps, and records the tally at the end of an epoch.
+func (r *Range) advance(steps param.Round) {
+	r.version += param.Version(steps)
 	if r.spec.endsEpoch(r.version) {
 		// r.total is cumulative, so the tally of one epoch is the difference of two entries.
 		r.tallies = append(r.tallies, r.total)

@@ -1,6 +1,7 @@
 package ps
 
 import (
+	"cmp"
 	"slices"
 
 	"parley/internal/linalg"
@@ -75,6 +76,7 @@ func (r *Range) applyAsUpdate() Push {
 		Term:   r.workers.terms[0],
 		Others: slices.Clone(r.workers.terms[1:]),
 		Round:  param.Round(r.version),
+		Steps:  r.round.steps,
 		Rows:   r.round.tally.Rows,
 		Loss:   r.round.tally.Loss,
 	}
@@ -143,7 +145,7 @@ func (r *Range) ApplyReplicated(p *Push) error {
 			"invalid replicated update: %d values for %d columns from %d workers, for version %d at version %d",
 			len(p.Change), m, 1+len(p.Others), p.Round+1, r.version)
 	}
-	if err := r.spec.checkOffsets(0, p.Offsets); err != nil {
+	if err := cmp.Or(r.spec.checkOffsets(0, p.Offsets), r.spec.checkSteps(p.Round, p.steps())); err != nil {
 		return err
 	}
 	if !linalg.FiniteScalar(p.Loss) || !linalg.Finite(p.Change) {
@@ -163,6 +165,7 @@ func (r *Range) ApplyReplicated(p *Push) error {
 	r.workers.terms[0] = p.Term
 	copy(r.workers.terms[1:], p.Others)
 	r.round.tally = LossTally{p.Rows, p.Loss}
+	r.round.steps = p.Steps
 	r.apply()
 	return nil
 }

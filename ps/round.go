@@ -25,7 +25,9 @@ type roundCollector struct {
 	parameters  roundParameters // gets the contributions in order, or their total, and makes the next version
 	contributed []bool          // by worker, whether its contribution to the round has been accepted
 	tally       LossTally       // the rows and loss of the contributions that parameters has got
+	steps       param.Round     // the number of steps of these contributions
 	hasPrevious bool            // the previous version can be read; false at version 0 and after a restore
+	lastSteps   param.Round     // the number of steps from the previous version to the current one
 
 	// These are used under an update rule.
 	waiting []*Push // by worker, a contribution that waits for those of lower-numbered workers, or nil
@@ -152,6 +154,7 @@ func (g *roundCollector) unionOf(left, right *Push) *keyUnion {
 
 // add passes a contribution on to the parameters, and counts its rows and loss.
 func (g *roundCollector) add(p *Push) {
+	g.steps = p.Steps
 	g.parameters.add(p)
 	g.tally.add(LossTally{p.Rows, p.Loss})
 }
@@ -179,6 +182,7 @@ func (g *roundCollector) reset() {
 	clear(g.contributed)
 	g.next = 0
 	g.tally = LossTally{}
+	g.steps = 0
 	if g.usesUnions { // teams change when workers move, so the unions that this pass has not needed are out of date
 		for team, u := range g.unions {
 			if !u.used {

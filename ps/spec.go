@@ -118,6 +118,8 @@ func (s Spec) Validate() error {
 	// resets one that none has touched for some rounds (expiry).
 	case s.Admission.bounded() && (s.Mode != BSP || s.Dense || rule == nil || !rule.Lazy()):
 		return s.errorf(param.Invalid, "feature admission and expiry require synchronous rounds and sparse updates")
+	case s.replaces() && (s.Mode != BSP || s.Workers != 1):
+		return s.errorf(param.Invalid, "pushes that replace values need synchronous rounds and a single worker")
 	case s.Mode < BSP || s.Mode > ASP:
 		return s.errorf(param.Invalid, "consistency mode %d: must be between 0 and %d", s.Mode, ASP)
 	case fullBatch != nil:

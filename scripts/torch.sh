@@ -69,4 +69,4 @@ if [ -n "${PARLEY:-}" ]; then
 else
 	CGO_ENABLED=0 go build -trimpath -o "$target/bin/parley" ./cmd/parley
 fi
-PYTHONPATH=$target OMP_NUM_THREADS=1 "$python" -m pytest --quiet -rfEs python/torch_tests "$@"
+PARLEY=$target/bin/parley PYTHONPATH=$target OMP_NUM_THREADS=1 "$python" -m pytest --quiet -rfEs python/torch_tests "$@"

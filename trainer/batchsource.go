@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"parley/internal/linalg/buffer"
+	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/report/display"
@@ -32,6 +33,8 @@ type batchSource struct {
 	worker param.Worker
 	// loaded is called after each shard that is loaded, to report progress.
 	loaded func()
+	// loaders is how many shards are loaded at a time. It is 1 unless the worker has the host's cores to itself.
+	loaders int
 
 	// epoch is the epoch that windows is for, or -1 before the first batch.
 	epoch int
@@ -66,7 +69,7 @@ var batchScratches = sync.Pool{New: func() any { return new(batchScratch) }}
 
 // newBatchSource returns the source of a worker's batches, with an empty cache.
 func newBatchSource(p *plan.Plan, shards ShardLoader, w param.Worker) *batchSource {
-	return &batchSource{plan: p, shards: shards, worker: w, loaded: func() {}, epoch: -1, cached: -1}
+	return &batchSource{plan: p, shards: shards, worker: w, loaded: func() {}, loaders: 1, epoch: -1, cached: -1}
 }
 
 // batch fills dst with the batch of a round. It is empty if the worker has fewer batches in the epoch than others.
@@ -152,14 +155,8 @@ func (f *batchSource) load(ctx context.Context, n int, dst *windowRows) error {
 	for len(dst.memory) < len(window.Shards) {
 		dst.memory = append(dst.memory, new(batch.RowBuffer))
 	}
-	for _, i := range inFileOrder(window.Shards) {
-		id := window.Shards[i]
-		rows, err := f.shards.Load(ctx, id, dst.memory[i])
-		if err != nil {
-			return fmt.Errorf("load data shard %d: %w", id, err)
-		}
-		dst.parts[i] = rows
-		f.loaded()
+	if err := f.loadShards(ctx, window.Shards, dst); err != nil {
+		return err
 	}
 	f.cached = n
 	// The order lists only the rows that are trained on, and not those of the holdout.
@@ -170,6 +167,27 @@ func (f *batchSource) load(ctx context.Context, n int, dst *windowRows) error {
 		})
 	}
 	return nil
+}
+
+// loadShards sets the parts of dst to the rows of some shards.
+func (f *batchSource) loadShards(ctx context.Context, shards []param.ShardID, dst *windowRows) error {
+	load := func(ctx context.Context, positions []int) (err error) {
+		for _, i := range positions {
+			if dst.parts[i], err = f.shards.Load(ctx, shards[i], dst.memory[i]); err != nil {
+				return fmt.Errorf("load data shard %d: %w", shards[i], err)
+			}
+			f.loaded()
+		}
+		return nil
+	}
+	order := inFileOrder(shards)
+	n := min(f.loaders, len(order))
+	if n <= 1 {
+		return load(ctx, order)
+	}
+	return parallel.Try(ctx, n, func(ctx context.Context, k int) error {
+		return load(ctx, order[k*len(order)/n:(k+1)*len(order)/n])
+	})
 }
 
 // inFileOrder returns the positions of shards by ascending id. Small shards are stored together, so in this order

@@ -24,7 +24,10 @@
 //
 // [Worker] (worker.go) is the state machine that takes one worker through its rounds. Each has a goroutine that drives
 // it (minibatchloop.go). Another goroutine builds its next batch (prefetch.go and batchsource.go), in memory that the
-// workers share (blockpool.go). step.go has the steps of a stream, and usermodel.go the rounds of a user's own model.
+// workers share (blockpool.go). batchlearner.go calls the model, and step.go has the steps of a stream.
+//
+// The only worker of a PyTorch module takes many optimizer steps in a round instead (steploop.go and roundlength.go).
+// Both loops send their requests through workerloop.go.
 //
 // # Full-batch methods
 //

@@ -39,8 +39,10 @@ type Config struct {
 	// Pulled is the number of floats that workers pull for each parameter, which are called its slots. It is 0 for a
 	// method that decodes the responses itself, such as a PackedLearner.
 	Pulled int
-	// User replaces Model for a user's own model, which runs in other processes. Pulled is then 1.
+	// User replaces Model for a user's own model, which runs in other processes.
 	User UserModel
+	// Stepper, if not nil, trains that model in rounds of many steps. User then only evaluates it.
+	Stepper Stepper
 	// Evaluator, if not nil, computes the metrics in place of Model.
 	Evaluator Model
 	// Finisher converts the servers' parameters to those of the saved model. It is nil if they are the same, and is not
@@ -267,8 +269,17 @@ func (h *Host) Assign(ctx context.Context, w param.Worker, term param.Term, star
 		h.joinLocked(GroupMember{ID: w, Term: term, Round: start, Until: until}, r)
 		return
 	}
+	loop := h.newWorkerLoop(r, start, until)
+	if h.config.Stepper != nil {
+		h.goroutines.Go(func() { h.runWorker(loop, newStepLoop(loop).runRounds) })
+		return
+	}
 	batches := newBatchPrefetcher(h, w, until) // here, since SetStep may be called before the goroutine runs
-	h.goroutines.Go(func() { h.runMinibatchWorker(ctx, w, r, batches, start, until) })
+	minibatches := &minibatchLoop{workerLoop: loop, learner: h.newBatchLearner(), batches: batches}
+	h.goroutines.Go(func() {
+		defer batches.close()
+		h.runWorker(loop, minibatches.runRounds)
+	})
 }
 
 // Release asks a worker to stop before the round until, and to report so. If until is 0 or has passed, it stops at its
@@ -374,19 +385,13 @@ func (h *Host) compute(f func()) {
 	f()
 }
 
-// runMinibatchWorker is the goroutine of a worker under a mini-batch method. It runs the worker to its end and reports
-// the outcome.
-func (h *Host) runMinibatchWorker(ctx context.Context, w param.Worker, r *activeWorker, batches *batchPrefetcher,
-	start, until param.Round) {
-	s := &minibatchLoop{host: h, assignment: r, until: until, batches: batches,
-		worker: NewWorker(w, r.term, start, h.ranges, h.config.Pulled)}
-	s.worker.buffers = &h.buffers
-	// As many replies as a worker can have open: a push and a pull to each range.
-	s.replies = make(chan exchange.Reply, 2*len(h.config.Plan.Ranges))
-	defer batches.close()
+// runWorker is the goroutine of a worker under a mini-batch method. It runs the worker to its end and reports the
+// outcome.
+func (h *Host) runWorker(s *workerLoop, runRounds func(context.Context) (released bool, err error)) {
+	r := s.assignment
 	r.clock.start()
-	released, err := s.runRounds(ctx)
-	h.endAssignment(r, Outcome{Worker: w, Term: r.term, Round: s.worker.Round(), Released: released, Err: err})
+	released, err := runRounds(r.ctx)
+	h.endAssignment(r, Outcome{Worker: r.worker, Term: r.term, Round: s.worker.Round(), Released: released, Err: err})
 }
 
 // endAssignment ends an assignment and reports its outcome, unless it was canceled.

@@ -1,11 +1,13 @@
 package trainer
 
 import (
+	"slices"
 	"sort"
 	"sync"
 
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
+	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -142,4 +144,62 @@ func (c *ColumnPartition) parts(memory, change []float32, scalars []float64) [][
 		parts[i] = linalg.AppendWords(part, scalars)
 	}
 	return parts
+}
+
+// without returns the columns that are in c, but not in other.
+func (r *Partitioner) without(c, other *ColumnPartition) *ColumnPartition {
+	rest := r.None()
+	parallel.Do(len(r.ranges), c.keyCount(), func(i int) {
+		kept := slices.Clone(c.offsets[i])
+		const shared = ^uint32(0) // no range has so many columns
+		eachSharedRun(c.offsets[i], other.offsets[i], func(at, _, n int) {
+			for k := range n {
+				kept[at+k] = shared
+			}
+		})
+		rest.offsets[i] = slices.DeleteFunc(kept, func(offset uint32) bool { return offset == shared })
+	})
+	for i, x := range r.ranges {
+		rest.starts[i+1] = rest.starts[i] + len(rest.offsets[i])*x.Width
+	}
+	return rest
+}
+
+// copyShared copies the values of the columns that two partitions share. dst and src are slot-major, with equally many
+// slots.
+func (r *Partitioner) copyShared(dst []float32, ofDst *ColumnPartition, src []float32, ofSrc *ColumnPartition) {
+	slots := len(dst) / max(1, ofDst.keyCount())
+	parallel.Do(slots*len(r.ranges), len(src), func(task int) {
+		slot, i := task/len(r.ranges), task%len(r.ranges)
+		to := dst[slot*ofDst.keyCount()+ofDst.starts[i]:]
+		from := src[slot*ofSrc.keyCount()+ofSrc.starts[i]:]
+		w := r.ranges[i].Width
+		eachSharedRun(ofDst.offsets[i], ofSrc.offsets[i], func(inDst, inSrc, n int) {
+			copy(to[inDst*w:][:n*w], from[inSrc*w:])
+		})
+	})
+}
+
+// eachSharedRun visits the runs of elements that two ascending lists have in common: a[i:i+n] equals b[j:j+n].
+func eachSharedRun(a, b []uint32, visit func(i, j, n int)) {
+	if len(a) > 0 && len(a) == len(b) && &a[0] == &b[0] { // the partitions share the list of a dense range
+		visit(0, 0, len(a))
+		return
+	}
+	for i, j := 0, 0; i < len(a) && j < len(b); {
+		switch {
+		case a[i] < b[j]:
+			i++
+		case a[i] > b[j]:
+			j++
+		default:
+			n := 1
+			for i+n < len(a) && j+n < len(b) && a[i+n] == b[j+n] {
+				n++
+			}
+			visit(i, j, n)
+			i += n
+			j += n
+		}
+	}
 }

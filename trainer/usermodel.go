@@ -11,8 +11,7 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// This file trains and evaluates a user's own model (docs/adr/0068-own-models.md). It has the variants of
-// minibatchLoop's round and of the evaluation for such a model.
+// This file has the interface of a user's own model (docs/adr/0068-own-models.md), and evaluates such a model.
 //
 // A block (batch.Block) is one mini-batch, and is prepared once the model's Prepare has seen it. The model's parameters
 // are in dense ranges, which every batch uses whole, and in tables such as embeddings, of which a batch uses only some
@@ -33,52 +32,6 @@ type UserModel interface {
 	// Evaluation reads the dense parameters that the servers have at the end of training, and returns a function that
 	// gives the mean loss of a prepared block. That function is safe for concurrent use.
 	Evaluation(ctx context.Context, servers ServerClient) (func(context.Context, *batch.Block) (float64, error), error)
-}
-
-// userRound runs one round of a UserModel: it pulls what the block needs, has the gradients computed, and pushes them.
-// A worker without rows still pulls and pushes, with no keys, since the ranges wait for every worker.
-func (s *minibatchLoop) userRound(ctx context.Context, model UserModel, block *batch.Block) error {
-	host := s.host
-	columns := s.host.ranges.None()
-	if block.Rows() > 0 {
-		columns = host.ranges.listed(model.Offsets(block))
-	}
-	keys := columns.keyCount()
-	// admitBatch fails if such a batch does not fit in memory, and adapts how many batches are computed at a time.
-	if err := host.admitBatch(host.memory.batchBytes(int64(keys), block.Rows()), keys); err != nil {
-		return err
-	}
-	state := host.buffers.Get(keys)
-	defer host.buffers.Put(state)
-	// The worker copies the responses into this memory.
-	s.worker.state = state
-	defer func() { s.worker.state = nil }()
-	if err := s.pull(ctx, columns); err != nil {
-		return err
-	}
-	change := host.buffers.Get(keys)
-	defer host.buffers.Put(change) // the push copies it
-	var loss float64
-	var err error
-	if block.Rows() > 0 {
-		// Slow just calls its argument, except in experiments that simulate a slow trainer. compute keeps a long
-		// computation from being taken for a stall.
-		host.config.Slow(func() {
-			host.compute(func() { loss, err = model.Gradients(ctx, host.config.Servers, block, state, change) })
-		})
-	}
-	// After NaN or infinity, the message says which rows the batch was drawn from.
-	if param.KindOf(err) == param.Diverged {
-		rows := newBatchSource(host.config.Plan, nil, s.worker.ID).provenance(s.worker.Round())
-		return fmt.Errorf("round %d (%s): %w", s.worker.Round(), rows, err)
-	}
-	if err != nil {
-		return err
-	}
-	// A tick shows the coordinator that the worker makes progress.
-	s.assignment.ticks.Add(1)
-	s.push(ctx, s.worker.Push(change, int64(block.Rows()), loss))
-	return nil
 }
 
 // evaluateBatches is Host.Evaluate for a UserModel. Such a model gives only the mean loss of a batch, which may depend

@@ -16,7 +16,7 @@ import (
 // Requests may be sent any number of times until they are answered. The ranges count each
 // contribution once, and the worker ignores second responses.
 //
-// Its owner is a minibatchLoop, or a FullBatchGroup, which uses it only to pull. Values are slot-major: with several
+// Its owner is a workerLoop, or a FullBatchGroup, which uses it only to pull. Values are slot-major: with several
 // floats per parameter, the first floats of all parameters come first, then all second ones, and so on.
 //
 // A key is one parameter, and a column is a feature of the model with one or more keys. A ColumnPartition lists columns
@@ -135,6 +135,29 @@ func (w *Worker) Push(change []float32, rows int64, loss float64) []*exchange.Re
 		memory = w.buffers.Get(len(change))
 	}
 	return w.pushParts(w.partition.parts(memory, change, nil), memory, rows, loss)
+}
+
+// pushSteps ends a round of several steps with the slot-major values that some columns have after them.
+func (w *Worker) pushSteps(columns *ColumnPartition, values []float32, done StepsDone) []*exchange.Request {
+	next := w.round + param.Round(done.Steps)
+	w.partition = columns
+	requests := w.Push(values, done.Rows, done.Loss)
+	for _, r := range requests {
+		r.Steps = param.Round(done.Steps)
+	}
+	w.round = next
+	return requests
+}
+
+// stepsAhead returns by how many steps the furthest range is ahead of the worker. It needs the responses to a pull
+// without columns, from ranges whose rounds may have several steps.
+func (w *Worker) stepsAhead() (steps param.Round) {
+	for _, attachment := range w.attachments {
+		if len(attachment) > 0 {
+			steps = max(steps, param.Round(attachment[0]))
+		}
+	}
+	return steps
 }
 
 // pushParts is Push for a contribution that is divided among the ranges, in memory from the worker's buffers. That

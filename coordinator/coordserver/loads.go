@@ -50,6 +50,7 @@ func (jd *jobDriver) loadExcludingLocked(r *jobRecord, node param.NodeID) coordi
 	return coordinator.NodeLoad{
 		Workers:      all.Workers - own.Workers,
 		Ranges:       all.Ranges - own.Ranges,
+		GPUs:         all.GPUs - own.GPUs,
 		Reservations: all.Reservations - own.Reservations,
 	}
 }
@@ -61,6 +62,7 @@ func (l *loadTracker) add(job map[param.NodeID]coordinator.NodeLoad, sign int) {
 		l.total[node] = coordinator.NodeLoad{
 			Workers:      sum.Workers + sign*x.Workers,
 			Ranges:       sum.Ranges + sign*x.Ranges,
+			GPUs:         sum.GPUs + sign*x.GPUs,
 			Reservations: sum.Reservations + sign*x.Reservations,
 		}
 		if l.total[node] == (coordinator.NodeLoad{}) {

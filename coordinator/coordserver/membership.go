@@ -67,6 +67,7 @@ func (ms *membership) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc
 		OtherRules: hello.GetRules() != job.RunRules,
 		Memory:     max(0, hello.GetMemoryLimit()),
 	}
+	x.member.GPUs = int(hello.GetGpus())
 	if cores := hello.GetCores(); cores > 0 && cores <= math.MaxInt32 { // not NaN, which would upset the placement
 		x.member.Cores = cores
 	}

@@ -15,13 +15,15 @@ import (
 
 // CustomOptions are the keys of the kind custom, whose model is the user's own program.
 type CustomOptions struct {
-	Torch   string                 `json:"torch,omitempty" jsonschema:"minLength=1" jsonschema_description:"PyTorch module of a custom model, as FILE:NAME: a Python file, relative to the job file, and a class or function in it that makes the module without arguments."`
-	Command []string               `json:"command,omitempty" jsonschema:"minItems=1,minLength=1" jsonschema_description:"Program of a custom model with its arguments, in place of torch, such as [./my-model]."`
-	Files   []string               `json:"files,omitempty" jsonschema:"minLength=1" jsonschema_description:"Further files that a custom model imports or reads, relative to the job file."`
-	Python  string                 `json:"python,omitempty" affects:"placement" jsonschema:"minLength=1" jsonschema_description:"Python interpreter with PyTorch on the nodes, for model.torch; python3 by default."`
-	Tables  map[string]ColumnNames `json:"tables,omitempty" jsonschema:"minItems=1,minLength=1" jsonschema_description:"Embedding tables of a custom model that Parley sizes and shards, each with the columns whose ids index it, such as {item: [history, item]}."`
-	Lengths map[string]int         `json:"lengths,omitempty" jsonschema:"minimum=1,maximum=65536" jsonschema_description:"Length of each column of lists, for a custom model: a list keeps its last elements, and is padded on the left with 0."`
-	Timeout string                 `json:"timeout,omitempty" affects:"placement" jsonschema:"minLength=1" jsonschema_description:"Time after which the process of a custom model is taken to hang on a batch, such as 5m; 1m by default."`
+	Torch     string                 `json:"torch,omitempty" jsonschema:"minLength=1" jsonschema_description:"PyTorch module of a custom model, as FILE:NAME: a Python file, relative to the job file, and a class or function in it that makes the module without arguments."`
+	Command   []string               `json:"command,omitempty" jsonschema:"minItems=1,minLength=1" jsonschema_description:"Program of a custom model with its arguments, in place of torch, such as [./my-model]."`
+	Files     []string               `json:"files,omitempty" jsonschema:"minLength=1" jsonschema_description:"Further files that a custom model imports or reads, relative to the job file."`
+	Python    string                 `json:"python,omitempty" affects:"placement" jsonschema:"minLength=1" jsonschema_description:"Python interpreter with PyTorch on the nodes, for model.torch; python3 by default."`
+	Tables    map[string]ColumnNames `json:"tables,omitempty" jsonschema:"minItems=1,minLength=1" jsonschema_description:"Embedding tables of a custom model that Parley sizes and shards, each with the columns whose ids index it, such as {item: [history, item]}."`
+	Lengths   map[string]int         `json:"lengths,omitempty" jsonschema:"minimum=1,maximum=65536" jsonschema_description:"Length of each column of lists, for a custom model: a list keeps its last elements, and is padded on the left with 0."`
+	Timeout   string                 `json:"timeout,omitempty" affects:"placement" jsonschema:"minLength=1" jsonschema_description:"Time after which the process of a custom model is taken to hang on a batch, such as 5m; 1m by default."`
+	Device    string                 `json:"device,omitempty" jsonschema:"enum=cpu,enum=cuda" jsonschema_description:"Where a PyTorch module trains: cpu (the default), or cuda for an NVIDIA GPU. With cuda, run.workers is 1 by default."`
+	Precision string                 `json:"precision,omitempty" jsonschema:"enum=float32,enum=tf32,enum=bf16" jsonschema_description:"Precision of a PyTorch module's matrix products in training: float32 (the default), tf32 on a GPU, or bf16 by autocast. Parameters and predictions stay float32."`
 	// CodeSHA256 is the hash of the archive of CodeFiles (package code). The submitting command sets it, or else the
 	// trainer that first reads the files.
 	CodeSHA256 string `json:"code_sha256,omitempty" jsonschema:"-"`
@@ -89,7 +91,34 @@ func (o *CustomOptions) EntryPoint() []string {
 
 // WithoutPaths returns the options that determine the trained model, wherever its files and its interpreter are.
 func (o *CustomOptions) WithoutPaths() CustomOptions {
-	return CustomOptions{Command: o.EntryPoint(), Tables: o.Tables, Lengths: o.Lengths, CodeSHA256: o.CodeSHA256, Module: o.Module}
+	return CustomOptions{Command: o.EntryPoint(), Tables: o.Tables, Lengths: o.Lengths, Device: o.Device,
+		Precision: o.Precision, CodeSHA256: o.CodeSHA256, Module: o.Module}
+}
+
+// The values of model.device.
+const (
+	CPU  = "cpu"
+	CUDA = "cuda"
+)
+
+// StepsOnWorker reports whether the job's only worker takes the optimizer's steps itself, many in each round, and the
+// servers merely store the results (docs/adr/0069-steps-on-the-worker.md).
+func (j *Job) StepsOnWorker() bool { return j.Model.Torch != "" && j.Run.Workers == 1 }
+
+// Wire returns the run.wire that applies. With StepsOnWorker, rounding would make the model depend on run.steps.
+func (j *Job) Wire() string {
+	if j.StepsOnWorker() {
+		return "f32"
+	}
+	return j.Run.Wire
+}
+
+// Consistency returns the run.consistency that applies. With StepsOnWorker, no parameter is ever stale.
+func (j *Job) Consistency() string {
+	if j.StepsOnWorker() {
+		return "bsp"
+	}
+	return j.Run.Consistency
 }
 
 // WithModule returns a copy of the job that has the description of its model.
@@ -188,6 +217,7 @@ func (c *checker) customData(j *Job) {
 
 func (o *CustomOptions) check(c *checker, j *Job) {
 	o.checkProgram(c)
+	o.checkDevice(c)
 	for _, table := range slices.Sorted(maps.Keys(o.Tables)) {
 		c.distinct(join("model.tables", printable(table)), o.Tables[table])
 	}
@@ -214,5 +244,25 @@ func (o *CustomOptions) checkProgram(c *checker) {
 		c.fault("model.torch", "must be a Python file and a class or function in it, such as model.py:Net, not %q", shorten(o.Torch))
 	case o.Torch == "" && o.Python != "":
 		c.idle("model.python", "does nothing with model.command; remove it")
+	}
+}
+
+// checkDevice checks the keys that say where and how precisely a PyTorch module computes.
+func (o *CustomOptions) checkDevice(c *checker) {
+	switch {
+	case o.Torch == "" && o.Device == CUDA:
+		c.fault("model.device", "is only for model.torch, since the program of model.command chooses its device itself; remove it")
+	case o.Torch == "" && o.Precision != "":
+		c.idle("model.precision", "does nothing with model.command; remove it")
+	case o.Precision == "tf32" && o.Device != CUDA:
+		c.idle("model.precision", "tf32 does nothing on a CPU; remove it, or set model.device to cuda")
+	}
+}
+
+// steps checks run.steps.
+func (c *checker) steps(j *Job) {
+	if j.Run.Steps > 0 && !j.StepsOnWorker() {
+		c.idle("run.steps", "does nothing unless the model is a PyTorch module with run.workers 1, since every other "+
+			"round has one step; remove it")
 	}
 }

@@ -124,6 +124,10 @@ func (d *decoder) defaultRun(j *Job) {
 	}
 	// Where a round is one gradient step, run.batch and run.workers together are the batch size.
 	j.AutoWorkers = !d.given("run.workers") && (!d.given("run.batch") || j.TakesLocalSteps())
+	if j.Model.Device == CUDA && !d.given("run.workers") { // a single worker takes many steps without waiting for servers
+		r.Workers = 1
+		j.AutoWorkers = false
+	}
 	j.AutoRanges = !d.given("run.ranges") && !j.IsStream()
 	if r.Consistency == "ssp" && !d.given("run.staleness") {
 		r.Staleness = 4

@@ -44,6 +44,7 @@ func (c *checker) job(j *Job) {
 	c.outputPath("output", j.Output)
 	c.events(j)
 	c.customData(j)
+	c.steps(j)
 	c.stream(j)
 	c.data(j)
 	c.train(j)

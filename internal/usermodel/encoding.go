@@ -57,3 +57,13 @@ func (e *Encoding) Words() (n int) {
 	}
 	return n
 }
+
+// Elements returns the number of values of a type in a row.
+func (e *Encoding) Elements(of InputType) (n int) {
+	for i := range e.Inputs {
+		if e.Inputs[i].Type == of {
+			n += e.Inputs[i].Elements()
+		}
+	}
+	return n
+}

@@ -74,6 +74,19 @@ func (k *keyMap) tensors(values []float32) [][]float32 {
 	return all
 }
 
+// namesOf returns the names of the dense tensors that have a role, in the order of their keys.
+func (k *keyMap) namesOf(role usermodel.Role) []string {
+	names := []string{}
+	for _, section := range kind.Sections(k.module) {
+		for _, tensor := range section.Tensors {
+			if section.Width == 0 && section.Role == role {
+				names = append(names, tensor.Name)
+			}
+		}
+	}
+	return names
+}
+
 // splitTables returns the parts of values that have a batch's rows of each of Module.Tables, and what follows them.
 func (k *keyMap) splitTables(values []float32, b *modelBatch) (tables [][]float32, rest []float32) {
 	tables = make([][]float32, len(k.tables))

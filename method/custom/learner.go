@@ -81,16 +81,21 @@ func (l *Learner) Prepare(b *batch.Block) {
 
 // Offsets implements trainer.UserModel.
 func (l *Learner) Offsets(b *batch.Block) [][]uint32 {
-	ready, ranges := b.Ready.(*modelBatch), l.plan.Ranges
+	return l.offsetsOf(b.Ready.(*modelBatch).tableRows)
+}
+
+// offsetsOf returns, for each range, the offsets of some rows of the tables. tableRows is as in modelBatch.
+func (l *Learner) offsetsOf(tableRows [][]uint32) [][]uint32 {
+	ranges := l.plan.Ranges
 	total := 0
 	for _, t := range l.keys.tables {
-		total += len(ready.tableRows[t.dictionary])
+		total += len(tableRows[t.dictionary])
 	}
 	offsets, all := make([][]uint32, len(ranges)), make([]uint32, 0, total)
 	id, begin := 0, 0 // the current range, and where its offsets begin in all
 	for _, t := range l.keys.tables {
 		width := int64(t.Width)
-		for rows := ready.tableRows[t.dictionary]; len(rows) > 0; {
+		for rows := tableRows[t.dictionary]; len(rows) > 0; {
 			for ranges[id].Hi <= t.Lo+param.Key(int64(rows[0])*width) {
 				id, begin = id+1, len(all)
 			}
@@ -170,8 +175,13 @@ func notFinite(module *usermodel.Module, b *modelBatch, result *modelprocess.Res
 	if linalg.FiniteScalar(result.Loss) {
 		what = "the model gives NaN or Inf for " + firstNotFinite(module, result)
 	}
+	return diverged(what, b.withMissingNumbers())
+}
+
+// diverged returns the error for NaN or Inf, with advice. names has the inputs of the batch that have missing numbers.
+func diverged(what string, names []string) error {
 	advice := "lower optimizer.rate, scale the inputs, or guard the model's logarithms and divisions"
-	if names := b.withMissingNumbers(); names != nil {
+	if names != nil {
 		advice = fmt.Sprintf("the batch has missing numbers in %s, which arrive as NaN: handle them in the model, or have them "+
 			"filled with data.features: [{numeric: %s}]", strings.Join(names, ", "), names[0])
 	}

@@ -1,6 +1,7 @@
 package custom
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -156,7 +157,11 @@ func (p *probeBatch) run(ctx context.Context, process *modelprocess.Process, fou
 		return err
 	}
 	found.Probe.Digest = digestOf(first.gradients)
-	if digestOf(second.gradients) != found.Probe.Digest {
+	if operation := cmp.Or(second.gradients.Nondeterministic, first.gradients.Nondeterministic); operation != "" {
+		found.Probe.Digest = ""
+		found.Warnings = append(found.Warnings, param.Warningf(NotReproducible, "the model uses %s, for which PyTorch has no "+
+			"deterministic algorithm on a GPU, so another run may train another model: replace that operation", operation))
+	} else if digestOf(second.gradients) != found.Probe.Digest {
 		found.Probe.Digest = ""
 		found.Warnings = append(found.Warnings, param.Warningf(NotReproducible, "the model gives other gradients when it "+
 			"computes a batch again, so another run will train another model, and not all uses of its ids could be checked: "+

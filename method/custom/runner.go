@@ -12,6 +12,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/process/gpu"
 	"parley/internal/usermodel"
 	"parley/internal/usermodel/code"
 	"parley/internal/usermodel/modelprocess"
@@ -36,6 +37,7 @@ const pythonVariable = "PARLEY_PYTHON"
 type Runner struct {
 	program     modelprocess.Program
 	environment Environment
+	mostGPUs    int // further GPUs would only help to evaluate, and other jobs may need them
 
 	mu   sync.Mutex // held while the pool is replaced
 	pool atomic.Pointer[modelprocess.Pool]
@@ -54,7 +56,7 @@ func NewRunner(j *job.Job, archive []byte, e Environment) (*Runner, error) {
 		os.RemoveAll(dir)
 		return nil, err
 	}
-	r := &Runner{program: programOf(j, dir), environment: e}
+	r := &Runner{program: programOf(j, dir), environment: e, mostGPUs: j.Run.Workers}
 	r.pool.Store(r.newPool())
 	return r, nil
 }
@@ -70,6 +72,8 @@ func programOf(j *job.Job, dir string) modelprocess.Program {
 	}
 	if file, name := m.TorchModule(); file != "" {
 		p.TorchFile, p.TorchName = code.Name(file, files), name
+		p.OnGPU = m.Device == job.CUDA
+		p.Precision = m.Precision
 	} else {
 		p.Command = m.EntryPoint()
 	}
@@ -97,11 +101,14 @@ func (r *Runner) newPool() *modelprocess.Pool {
 	return modelprocess.NewPool(r.program, options)
 }
 
-// mostProcesses allows a process for each core, but a further one only if several like it would still fit. The servers'
-// ranges and the cache of rows grow later, and one process suffices for a correct result.
+// mostProcesses allows a process for each core or GPU, but a further one only if several like it would still fit. The
+// servers' ranges and the cache of rows grow later, and one process suffices for a correct result.
 func (r *Runner) mostProcesses() int {
 	const spareProcesses = 3
 	pool, cores := r.pool.Load(), runtime.GOMAXPROCS(0)
+	if r.program.OnGPU {
+		cores = min(len(gpu.Visible()), r.mostGPUs)
+	}
 	running := pool.Count()
 	if r.environment.Room == nil || running == 0 || running >= cores {
 		return cores

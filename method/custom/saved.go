@@ -50,7 +50,7 @@ func Open(stored *artifact.Model, j *job.Job, print func(line string)) (_ *Saved
 	if !describesTensors(module, stored) {
 		return nil, param.Errorf(param.Corrupt, "%s: the model's job does not match its tensors: copy the model again", stored.Dir())
 	}
-	s := &Saved{job: withLocalPython(j), module: module, keys: newKeyMap(module), print: print, dense: new(tensorSet)}
+	s := &Saved{job: onThisMachine(j), module: module, keys: newKeyMap(module), print: print, dense: new(tensorSet)}
 	if s.archive, err = stored.Read(artifact.CodeFile); err != nil {
 		return nil, err
 	}
@@ -75,9 +75,11 @@ func describesTensors(module *usermodel.Module, stored *artifact.Model) bool {
 	return slices.EqualFunc(want, stored.Tensors, same)
 }
 
-// withLocalPython returns the job with the interpreter of this machine. That of the training nodes may not be here.
-func withLocalPython(j *job.Job) *job.Job {
+// onThisMachine returns the job with the interpreter of this machine, and with its CPU. The interpreter and the GPU of
+// the training nodes may not be here.
+func onThisMachine(j *job.Job) *job.Job {
 	local := *j
+	local.Model.Device = job.CPU
 	if _, err := exec.LookPath(j.Model.Python); err != nil {
 		local.Model.Python = ""
 	}

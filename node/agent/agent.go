@@ -56,6 +56,7 @@ type Config struct {
 	Bind    string // as other nodes dial it
 	Version string
 	Cores   float64 // that the node may use
+	GPUs    int     // likewise
 	DataDir string  // for models and temporary files
 	Network rpc.Network
 	Hearing *rpc.Hearing   // of Network; may be nil
@@ -301,7 +302,7 @@ func (a *Agent) session(ctx context.Context, address string) error {
 	s.out.Put(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Hello{Hello: &parleyv1.Hello{
 		Node: string(a.config.Node), Label: a.config.Label, Roles: roles, Bind: a.config.Bind, Version: a.config.Version, Cores: a.config.Cores, Counters: a.config.Counters(),
 		Protocol: protocol.Version, Rules: job.RunRules, Pieces: true, Holds: a.adoptedBy(s),
-		MemoryLimit: a.config.MemoryLimit, Predecessor: a.config.Predecessor}}})
+		Gpus: uint32(a.config.GPUs), MemoryLimit: a.config.MemoryLimit, Predecessor: a.config.Predecessor}}})
 	s.group.Go(func() { cancel(s.out.Each(ctx, s.sendOne)) })
 	s.group.Go(func() { cancel(s.heartbeats(ctx, address)) })
 	s.group.Go(func() { a.config.Monitor.Run(ctx) })

@@ -213,6 +213,10 @@ func (w *jobStorage) snapshot(m *parleyv1.Snapshot) {
 	c.left = len(m.GetRanges())
 	passed, err := w.agent.config.Ranges.Snapshot(w.id, c.since(m.GetRanges()), param.Version(m.GetName().GetVersion()),
 		func(id param.RangeID, f *ps.FrozenRange) {
+			if f == nil {
+				c.finish(nil, true)
+				return
+			}
 			if !w.enter() { // the job has ended during the round
 				f.Drop()
 				return

@@ -162,7 +162,8 @@ func (w *jobRunner) setUp(m *parleyv1.Prepare) error {
 	if len(m.GetRanges()) != len(config.Plan.Ranges) {
 		return param.Errorf(param.Invalid, "got servers for %d ranges, but the plan has %d", len(m.GetRanges()), len(config.Plan.Ranges))
 	}
-	training, err := method.New(method.Settings{Job: j, Layers: config.Plan.Layers, PerEpoch: config.Plan.PerEpoch, Penalized: config.Plan.Penalized()})
+	settings := method.Settings{Job: j, Layers: config.Plan.Layers, PerEpoch: config.Plan.PerEpoch, Penalized: config.Plan.Penalized()}
+	training, err := method.New(settings)
 	if err != nil {
 		return err
 	}
@@ -171,7 +172,7 @@ func (w *jobRunner) setUp(m *parleyv1.Prepare) error {
 	}
 	config.Pulled, config.OwnState, config.FullBatch = training.Pulled(), method.OwnState(training), training.Worker
 	if j.Model.About().RunsCode {
-		config.User, err = w.data.user.learner(&config, len(m.GetTrainers()))
+		err = w.data.user.setModel(&config, settings, len(m.GetTrainers()))
 	} else {
 		config.Model, err = modelOf(config.Plan, method.Rule(training))
 	}
@@ -183,7 +184,7 @@ func (w *jobRunner) setUp(m *parleyv1.Prepare) error {
 	if h, ok := method.HooksOf(j).(assembler); ok {
 		config.Assemble = h.Assemble
 	}
-	encoding, err := wire.ParseEncoding(j.Run.Wire)
+	encoding, err := wire.ParseEncoding(j.Wire())
 	if err != nil {
 		return err
 	}

@@ -145,19 +145,23 @@ func (u *userModel) probe(ctx context.Context, j *job.Job, train *plan.Manifest,
 	return runner.Probe(ctx, shaped, train, rows)
 }
 
-// learner returns the model of a host, once it has a process. trainers is how many share the workers.
-func (u *userModel) learner(config *trainer.Config, trainers int) (trainer.UserModel, error) {
+// setModel gives a host its model, once that has a process. trainers is how many share the workers.
+func (u *userModel) setModel(config *trainer.Config, settings method.Settings, trainers int) error {
 	j := config.Plan.Job
 	runner, err := u.open(j)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	learner, err := runner.Learner(u.ctx, config.Plan, config.Train)
 	if err != nil {
-		return nil, err
+		return err
+	}
+	config.User = learner
+	if j.StepsOnWorker() {
+		config.Stepper = learner.Stepper(settings.Optimizer())
 	}
 	runner.Warm(j.Run.Workers / max(1, trainers))
-	return learner, learner.Start(u.ctx)
+	return learner.Start(u.ctx)
 }
 
 // mostPrintedLines is how many printed lines a node passes on for one job. A model may print for every batch.

@@ -98,10 +98,8 @@ func idleStepOf(rule Rule) idleStep {
 	case momentum: // momentum multiplies a steady gradient by 1/(1-momentum)
 		amount := func(n RoundInfo) float64 { return r.untouched(n) / (1 - r.momentum) }
 		return idleStep{amount: amount, weights: 1}
-	case adam: // √(1-β2^t) is the bias correction of the second moment
-		amount := func(n RoundInfo) float64 {
-			return r.untouched(n) * math.Sqrt(1-linalg.Exp(float64(float64(n.Number+1)*linalg.Log(max(r.beta2, 1e-30)))))
-		}
+	case adam:
+		amount := func(n RoundInfo) float64 { return r.untouched(n) * r.rootCorrection(n.Number+1) }
 		return idleStep{amount: amount, weights: 1, accumulator: 2, epsilon: r.epsilon}
 	// This wraps another rule, whose penalty applies.
 	case serverMomentum:

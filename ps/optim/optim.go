@@ -101,7 +101,7 @@ func New(s Settings) (Rule, error) {
 	case "momentum":
 		return momentum{g, s.Momentum, s.Nesterov}, nil
 	case "adam":
-		return adam{g, s.Beta1, s.Beta2, s.Epsilon}, nil
+		return adam{gradientRule: g, beta1: s.Beta1, beta2: s.Beta2, epsilon: s.Epsilon}, nil
 	case "ftrl":
 		return ftrl{g, s.L1, s.Beta}, nil
 	}

@@ -124,6 +124,7 @@ func (o *frameSender) encode(id uint64, r *exchange.Request) wire.Request {
 		Term:     r.Term,
 		Others:   r.Others,
 		Round:    r.Round,
+		Steps:    r.Steps,
 		Push:     r.Push,
 		Ahead:    r.Ahead,
 		Encoding: encoding,

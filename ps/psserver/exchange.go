@@ -250,6 +250,7 @@ func contributionOf(r *wire.Request) ps.Push {
 		Term:    r.Term,
 		Others:  r.Others,
 		Round:   r.Round,
+		Steps:   r.Steps,
 		Offsets: r.Offsets,
 		Change:  r.Values,
 		Rows:    r.Rows,

@@ -41,6 +41,7 @@ func (c *rpcReplicaClient) Send(p ps.Push, done func(error)) {
 		Term:    p.Term,
 		Others:  p.Others,
 		Round:   p.Round,
+		Steps:   p.Steps,
 		Push:    true,
 		Offsets: p.Offsets,
 		Change:  p.Change,

@@ -26,7 +26,8 @@ type scheduledSnapshot struct {
 // Snapshot schedules a snapshot of each range in since, to be taken when the range reaches version. take is then called
 // with the range's lock held, and must not block. A range has at most one scheduled snapshot, so a later call replaces
 // an earlier one. passed is true if some range is already beyond version, and so will deliver no snapshot. since maps
-// each range to the version of the caller's last full snapshot of it (see ps.Range.Freeze).
+// each range to the version of the caller's last full snapshot of it (see ps.Range.Freeze). take gets nil for a range
+// that skips the version later, in a round with several steps.
 func (s *Server) Snapshot(job param.JobID, since map[param.RangeID]param.Version, version param.Version,
 	take func(param.RangeID, *ps.FrozenRange)) (passed bool, err error) {
 	all, err := s.findRanges(job, slices.Collect(maps.Keys(since)))
@@ -58,8 +59,14 @@ func (s *Server) Snapshot(job param.JobID, since map[param.RangeID]param.Version
 // takeSnapshotLocked takes the scheduled snapshot if the range is in service and has reached its version. It is called
 // after every push.
 func (h *hostedRange) takeSnapshotLocked() {
-	if d := h.mu.snapshot; d != nil && h.mu.unavailable == nil && h.mu.core.Version() >= d.version {
-		h.mu.snapshot = nil
-		d.deliver(h.mu.core.Freeze(d.since))
+	d := h.mu.snapshot
+	if d == nil || h.mu.unavailable != nil || h.mu.core.Version() < d.version {
+		return
 	}
+	h.mu.snapshot = nil
+	if h.mu.core.Version() > d.version {
+		d.deliver(nil)
+		return
+	}
+	d.deliver(h.mu.core.Freeze(d.since))
 }

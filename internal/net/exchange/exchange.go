@@ -13,6 +13,7 @@ type Request struct {
 	Term    param.Term
 	Others  []param.Term // in a combined push (param.WorkerTeam), the terms of the workers after the first
 	Round   param.Round
+	Steps   param.Round // in the push of a worker that takes optimizer steps itself, their number; otherwise 0
 	Push    bool
 	Offsets []uint32 // column indices, relative to the start of the range
 	Change  []float32

@@ -116,12 +116,19 @@ func (v *Receiver) Request(f *Frame, r *Request) error {
 		Push: b[36] != requestPull, Ahead: b[36] == requestPiece, Encoding: Encoding(b[37]), Rows: int64(le.Uint64(b[64:])), Loss: math.Float64frombits(le.Uint64(b[72:])),
 		keys: packedKeys{form: b[38], name: keyListID{hash: le.Uint64(b[56:]), count: le.Uint32(b[40:])}}}
 	job := le.Uint32(b[24:])
-	if int64(job) >= int64(len(v.jobs)) || b[36] > requestPiece || r.Encoding >= encodings || r.keys.form >= forms {
+	if int64(job) >= int64(len(v.jobs)) || b[36] > requestSteps || r.Encoding >= encodings || r.keys.form >= forms {
 		return param.Errorf(param.Invalid, "request %d has job %d of %d, kind %d, encoding %d, index form %d", r.ID, job, len(v.jobs), b[36], b[37], b[38])
 	}
 	r.Job = v.jobs[job]
 	if r.Push && r.keys.form == formNone {
 		r.Skipped = int(min(r.keys.name.hash, MaxMessage))
+	}
+	if b[36] == requestSteps {
+		steps, err := f.next(8)
+		if err != nil {
+			return err
+		}
+		r.Steps = param.Round(le.Uint64(steps))
 	}
 	if n := le.Uint32(b[52:]); n > 0 {
 		terms, err := f.next(8 * int(n))

@@ -26,6 +26,7 @@ const (
 	requestPull = iota
 	requestPush
 	requestPiece
+	requestSteps // a push whose fixed fields are followed by Request.Steps
 )
 
 // plainKeys is the length up to which lists are not cached: it would save little and cost memory on both sides.
@@ -52,7 +53,7 @@ func NewSender() *Sender {
 
 // Bound returns an upper bound on the request's encoded size.
 func (r *Request) Bound() int {
-	return requestBytes + 8*len(r.Others) + 5*len(r.Offsets) + padding + r.Encoding.Size(len(r.Values)) + 16
+	return requestBytes + 8 + 8*len(r.Others) + 5*len(r.Offsets) + padding + r.Encoding.Size(len(r.Values)) + 16
 }
 
 // Bound returns an upper bound on the reply's encoded size.
@@ -147,7 +148,7 @@ func (s *Sender) request(h []byte, r *Request) ([]byte, error) {
 		return h, param.Errorf(param.Invalid, "a request for %d parameters: more than %d", len(r.Offsets), MaxList)
 	}
 	form, named := s.form(r)
-	need := requestBytes + 8*len(r.Others) + padding + 8
+	need := requestBytes + 8 + 8*len(r.Others) + padding + 8
 	if form == formKept || form == formPlain {
 		need += 5 * len(r.Offsets)
 	}
@@ -161,9 +162,13 @@ func (s *Sender) request(h []byte, r *Request) ([]byte, error) {
 	le.PutUint32(b[24:], s.jobs[r.Job])
 	le.PutUint32(b[28:], uint32(r.Range))
 	le.PutUint32(b[32:], uint32(r.Worker))
-	if r.Ahead {
+	switch {
+	case r.Ahead:
 		b[36] = requestPiece
-	} else if r.Push {
+	case r.Push && r.Steps > 0:
+		b[36] = requestSteps
+		h = le.AppendUint64(h, uint64(r.Steps))
+	case r.Push:
 		b[36] = requestPush
 	}
 	if form == formNone {

@@ -43,6 +43,7 @@ type Request struct {
 	Term     param.Term
 	Others   []param.Term // in a combined push, the terms of the workers after the first
 	Round    param.Round
+	Steps    param.Round // the number of optimizer steps in a push, or 0 if the range takes the step
 	Push     bool
 	Encoding Encoding // of the values of a push, or of those that a pull asks for
 	Rows     int64

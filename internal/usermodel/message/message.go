@@ -86,6 +86,15 @@ type Header struct {
 	Module  *usermodel.Module `json:"module,omitempty"`
 	Runtime string            `json:"runtime,omitempty"`
 
+	// Nondeterministic is set in the Result of a batch once the model has used an operation whose results vary.
+	Nondeterministic string `json:"nondeterministic,omitempty"`
+
+	// Round is set in Load, and Step in Step. NotFinite is the Result of Step, and Room is in that of Store.
+	Round     *Round    `json:"round,omitempty"`
+	Step      *StepInfo `json:"step,omitempty"`
+	NotFinite string    `json:"not_finite,omitempty"`
+	Room      int64     `json:"room,omitempty"`
+
 	Error  string  `json:"error,omitempty"` // the text of an Error
 	Arrays []Array `json:"arrays,omitempty"`
 }
@@ -96,6 +105,9 @@ type Torch struct {
 	Name string `json:"name"`
 	// Paths has the user's own path of each file in the working directory, for tracebacks.
 	Paths map[string]string `json:"paths,omitempty"`
+	// Device and Precision are the job keys of these names.
+	Device    string `json:"device,omitempty"`
+	Precision string `json:"precision,omitempty"`
 }
 
 // DType is the type of the elements of an Array.
@@ -105,6 +117,7 @@ type DType string
 const (
 	Float32 DType = "float32"
 	Float64 DType = "float64"
+	Int32   DType = "int32"
 	Int64   DType = "int64"
 )
 
@@ -122,7 +135,7 @@ func (a Array) String() string { return fmt.Sprintf("%.300q (%s %v)", a.Name, a.
 func (a *Array) Bytes() (int64, error) {
 	var size int64
 	switch a.DType {
-	case Float32:
+	case Float32, Int32:
 		size = 4
 	case Float64, Int64:
 		size = 8
@@ -142,7 +155,9 @@ func (a *Array) Bytes() (int64, error) {
 }
 
 // Element is a Go type that a DType stands for.
-type Element interface{ float32 | float64 | int64 }
+type Element interface {
+	float32 | float64 | int32 | int64
+}
 
 // bytesOf returns the memory of values. Parley runs only on little-endian processors.
 func bytesOf[T Element](values []T) []byte {
@@ -155,6 +170,8 @@ func dtypeOf[T Element]() DType {
 		return Float32
 	case float64:
 		return Float64
+	case int32:
+		return Int32
 	}
 	return Int64
 }

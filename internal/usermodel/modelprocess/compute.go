@@ -50,6 +50,8 @@ type Result struct {
 	Tables, Tensors [][]float32
 	// Outputs is set by the task Outputs, in the model's order. Its memory is reused by the next call.
 	Outputs []Output
+	// Nondeterministic names an operation of the model that may give other bits each time, or is "".
+	Nondeterministic string
 }
 
 // Output is something that the model has returned for a batch.
@@ -86,6 +88,7 @@ func (p *Process) Compute(ctx context.Context, r *Request, into *Result) error {
 	}
 	header := message.Header{Type: message.Type(r.Task), Rows: r.Rows, Seed: r.Seed}
 	return p.exchange(ctx, header, p.bodyOf(r), func(h *message.Header) error {
+		into.Nondeterministic = printable(h.Nondeterministic, message.MaxNameBytes)
 		if r.Task == Outputs {
 			return p.receiveOutputs(h.Arrays, into)
 		}
@@ -128,12 +131,17 @@ func (p *Process) bodyOf(r *Request) (body message.Body) {
 	for i, t := range p.module.Tables {
 		message.Add(&body, message.TablePrefix+t.Name, tableShape(t, r.Tables[i]), r.Tables[i])
 	}
-	for i, values := range r.Tensors {
+	p.addTensors(&body, r.Tensors)
+	return body
+}
+
+// addTensors adds the values of Module.Tensors that are not nil.
+func (p *Process) addTensors(body *message.Body, tensors [][]float32) {
+	for i, values := range tensors {
 		if t := &p.module.Tensors[i]; values != nil {
-			message.Add(&body, message.TensorPrefix+t.Name, t.Shape, values)
+			message.Add(body, message.TensorPrefix+t.Name, t.Shape, values)
 		}
 	}
-	return body
 }
 
 func tableShape(t usermodel.Table, values []float32) []int64 {

@@ -26,7 +26,11 @@ func (p *Process) describe(ctx context.Context) error {
 	program := &p.pool.program
 	start := message.Header{Type: message.Start, Seed: program.Seed, Tables: program.Tables, Columns: program.Columns}
 	if program.TorchFile != "" {
-		start.Torch = &message.Torch{File: program.TorchFile, Name: program.TorchName, Paths: program.Paths}
+		start.Torch = &message.Torch{File: program.TorchFile, Name: program.TorchName, Paths: program.Paths,
+			Precision: program.Precision}
+		if program.OnGPU {
+			start.Torch.Device = "cuda"
+		}
 	}
 	return p.exchange(ctx, start, message.Body{}, func(h *message.Header) error {
 		if h.Module == nil || len(h.Arrays) > 0 {

@@ -16,6 +16,8 @@ var inherited = []string{
 	// These choose the instruction set, so that unlike nodes can compute the same bits.
 	"ATEN_CPU_CAPABILITY", "MKL_CBWR", "MKL_ENABLE_INSTRUCTIONS", "ONEDNN_MAX_CPU_ISA", "DNNL_MAX_CPU_ISA",
 	"OPENBLAS_CORETYPE", "GODEBUG",
+	// These choose the GPUs, and say how their memory is allocated.
+	"CUDA_*", "PYTORCH_CUDA_ALLOC_CONF", "PYTORCH_ALLOC_CONF",
 	// These find pretrained weights.
 	"TORCH_HOME", "HF_HOME", "HF_ENDPOINT", "HF_HUB_*", "TRANSFORMERS_OFFLINE", "SSL_CERT_FILE", "SSL_CERT_DIR",
 	"REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE", "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "http_proxy", "https_proxy", "no_proxy",
@@ -28,6 +30,7 @@ var secretWords = []string{"TOKEN", "SECRET", "PASS", "KEY", "CREDENTIAL", "AUTH
 var fixed = []string{
 	"OMP_NUM_THREADS=1", "MKL_NUM_THREADS=1", "OPENBLAS_NUM_THREADS=1", "VECLIB_MAXIMUM_THREADS=1", "GOMAXPROCS=1",
 	"TOKENIZERS_PARALLELISM=false", "PYTHONHASHSEED=0", "PYTHONUNBUFFERED=1",
+	"CUBLAS_WORKSPACE_CONFIG=:4096:8", // PyTorch's deterministic algorithms on a GPU require it
 }
 
 // environment returns the variables of a model process, given those of this program. Of two with one name, the last

@@ -3,7 +3,6 @@ package modelprocess
 import (
 	"cmp"
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -17,31 +16,30 @@ import (
 
 	"parley/internal/param"
 	"parley/internal/process/clock"
+	"parley/internal/process/gpu"
 	"parley/internal/usermodel/message"
 )
-
-// torchServer is the program that serves a PyTorch module. Python reads it from its standard input, so that no file is
-// left behind and the command line stays short.
-//
-//go:embed torch_server.py
-var torchServer string
 
 // drainTime is how long the pipes of a dead process are read. Only a child that has left the process group can keep
 // them open that long.
 const drainTime = 500 * time.Millisecond
 
-// command returns the command that runs the program, without its pipes.
-func (p *Program) command() *exec.Cmd {
+// command returns the command that runs the program, without its pipes. device is the GPU of a PyTorch module, or "".
+func (p *Program) command(device string) *exec.Cmd {
 	var cmd *exec.Cmd
 	if p.TorchFile != "" {
 		// The last argument only tells the readers of ps which model this is.
 		cmd = exec.Command(p.python(), "-", "parley-model", p.TorchFile+":"+p.TorchName)
-		cmd.Stdin = strings.NewReader(torchServer)
+		cmd.Stdin = strings.NewReader(torchServer())
 	} else {
 		cmd = exec.Command(p.Command[0], p.Command[1:]...)
 	}
 	cmd.Dir = p.Dir
 	cmd.Env = environment(os.Environ())
+	// A module for the CPU sees no GPU, so one that asks torch.cuda.is_available() stays where Parley puts it.
+	if p.TorchFile != "" {
+		cmd.Env = append(cmd.Env, gpu.Variable+"="+device)
+	}
 	cmd.SysProcAttr = processAttributes()
 	cmd.WaitDelay = drainTime
 	return cmd
@@ -146,7 +144,17 @@ func (p *Process) run(ours, theirs pipes, started chan<- error) {
 		defer p.exchanging.Unlock()
 		ours.close()
 	}()
-	cmd, err := p.execute(theirs)
+	device := ""
+	if p.pool.program.OnGPU {
+		name, release, err := gpu.Take()
+		if err != nil {
+			started <- err
+			return
+		}
+		defer release()
+		device = name
+	}
+	cmd, err := p.execute(theirs, device)
 	if err != nil {
 		started <- p.pool.program.startError(err)
 		return
@@ -183,17 +191,17 @@ func (p *Process) run(ours, theirs pipes, started chan<- error) {
 }
 
 // removeOpenMPMarker removes the shared memory with which LLVM's OpenMP library looks for a second copy of itself, and
-// which it leaves behind when its process is killed. torch_server.py removes it earlier, in case the node is killed too,
+// which it leaves behind when its process is killed. The Python server removes it earlier, in case the node is killed too,
 // but only once it has imported its libraries.
 func removeOpenMPMarker(pid int) {
 	_ = os.Remove(fmt.Sprintf("/dev/shm/__KMP_REGISTERED_LIB_%d_%d", pid, os.Getuid())) // most programs have none
 }
 
-func (p *Process) execute(theirs pipes) (*exec.Cmd, error) {
+func (p *Process) execute(theirs pipes, device string) (*exec.Cmd, error) {
 	// A program that was just unpacked is busy while a child that was forked meanwhile still has it open for writing.
 	const tries, pause = 50, 20 * time.Millisecond
 	for try := 1; ; try++ {
-		cmd := p.pool.program.command()
+		cmd := p.pool.program.command(device)
 		cmd.Stdout = theirs.output
 		cmd.Stderr = theirs.output
 		cmd.ExtraFiles = []*os.File{theirs.requests, theirs.replies}

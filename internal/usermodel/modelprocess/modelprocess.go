@@ -24,6 +24,8 @@ type Program struct {
 	// TorchFile is relative to Dir, and TorchName makes the module. Both are empty with Command.
 	TorchFile, TorchName string
 	Python               string // "" is python3
+	OnGPU                bool   // each process of the module gets a GPU
+	Precision            string // model.precision
 	Command              []string
 	Seed                 uint64   // run.seed, under which the model is made
 	Tables               []string // the sorted keys of model.tables

@@ -440,6 +440,7 @@ type Hello struct {
 	Cores         float64                `protobuf:"fixed64,20,opt,name=cores,proto3" json:"cores,omitempty"`     // that it may use, a fraction under a CPU quota; 0: unknown
 	Counters      *Counters              `protobuf:"bytes,21,opt,name=counters,proto3" json:"counters,omitempty"`
 	MemoryLimit   int64                  `protobuf:"varint,23,opt,name=memory_limit,json=memoryLimit,proto3" json:"memory_limit,omitempty"` // bytes that the node may use if no other program uses any; 0: unknown
+	Gpus          uint32                 `protobuf:"varint,25,opt,name=gpus,proto3" json:"gpus,omitempty"`                                  // that it may use
 	Predecessor   *Death                 `protobuf:"bytes,24,opt,name=predecessor,proto3" json:"predecessor,omitempty"`                     // unset unless this is the first session of a node whose predecessor has died
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -555,6 +556,13 @@ func (x *Hello) GetCounters() *Counters {
 func (x *Hello) GetMemoryLimit() int64 {
 	if x != nil {
 		return x.MemoryLimit
+	}
+	return 0
+}
+
+func (x *Hello) GetGpus() uint32 {
+	if x != nil {
+		return x.Gpus
 	}
 	return 0
 }
@@ -6082,7 +6090,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x05piece\x18\x14 \x01(\v2\x10.parley.v1.PieceH\x00R\x05piece\x12+\n" +
 	"\x06remark\x18\x15 \x01(\v2\x11.parley.v1.RemarkH\x00R\x06remark\x121\n" +
 	"\x06stream\x18( \x01(\v2\x17.parley.v1.StreamReportH\x00R\x06streamB\x06\n" +
-	"\x04body\"\x8d\x03\n" +
+	"\x04body\"\xa1\x03\n" +
 	"\x05Hello\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x12\x14\n" +
@@ -6095,7 +6103,8 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x05rules\x18\t \x01(\rR\x05rules\x12\x14\n" +
 	"\x05cores\x18\x14 \x01(\x01R\x05cores\x12/\n" +
 	"\bcounters\x18\x15 \x01(\v2\x13.parley.v1.CountersR\bcounters\x12!\n" +
-	"\fmemory_limit\x18\x17 \x01(\x03R\vmemoryLimit\x122\n" +
+	"\fmemory_limit\x18\x17 \x01(\x03R\vmemoryLimit\x12\x12\n" +
+	"\x04gpus\x18\x19 \x01(\rR\x04gpus\x122\n" +
 	"\vpredecessor\x18\x18 \x01(\v2\x10.parley.v1.DeathR\vpredecessorJ\x04\b\x16\x10\x17\"?\n" +
 	"\x05Death\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\"\n" +
