@@ -15,7 +15,6 @@ import (
 	"slices"
 	"time"
 
-	"parley/internal/job"
 	"parley/internal/param"
 )
 
@@ -143,7 +142,7 @@ func (p *Placement) Loads() map[param.NodeID]NodeLoad {
 	for _, node := range slices.Concat(p.reserved.trainers, p.reserved.servers) {
 		loads[node] = NodeLoad{Workers: loads[node].Workers, Ranges: loads[node].Ranges, Reservations: 1}
 	}
-	if p.job.Model.Device == job.CUDA {
+	if p.job.NeedsGPU() {
 		workers := countByNode(p.workers.homes())
 		for _, node := range p.reserved.trainers {
 			load := loads[node]

@@ -12,7 +12,6 @@ import (
 	"cmp"
 	"slices"
 
-	"parley/internal/job"
 	"parley/internal/param"
 )
 
@@ -90,7 +89,7 @@ func (p *Placement) trainerRank(node param.NodeID) int {
 		rank += rowlessRank
 	}
 	x := p.members.find(node)
-	if p.job.Model.Device == job.CUDA {
+	if p.job.NeedsGPU() {
 		rank += others.GPUs / max(1, x.GPUs) * takenGPURank
 	}
 	if x.trainer != prepared {

@@ -16,7 +16,6 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
@@ -92,10 +91,10 @@ func (m *waitTracker) waitsFor(takeover *coordinatorTakeover) (owner, why string
 
 // gpuHint says that a job lacks a trainer because it needs a GPU, or is "".
 func (p *Placement) gpuHint() string {
-	if p.job.Model.Device != job.CUDA || p.members.any(isTrainer) {
+	if !p.job.NeedsGPU() || p.members.any(isTrainer) {
 		return ""
 	}
-	return "; model.device is cuda, but no trainer has a GPU: add one, or check nvidia-smi and CUDA_VISIBLE_DEVICES on the nodes"
+	return "; the device is cuda, but no trainer has a GPU: add one, or check nvidia-smi and CUDA_VISIBLE_DEVICES on the nodes"
 }
 
 // upgradeHint says that there are nodes whose release cannot work on the job, or is "". Such nodes have OtherRules of

@@ -45,6 +45,8 @@ func (n *Node) measureResources(ctx context.Context) {
 		now := measureUsage(device)
 		r := now.ratesSince(before, time.Since(at))
 		before, at = now, time.Now()
+		r.Gpus = uint32(n.usableGPUs())
+		r.GpusTaken = uint32(gpu.Taken())
 		r.Disk, r.DiskFree, _ = n.disk() // both are 0 if it is unknown
 		r.Stored = stored.measure(n.config.DataDir, r.DiskFree)
 		n.resources.Store(r)

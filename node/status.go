@@ -36,6 +36,7 @@ func memberOf(x *parleyv1.MemberStatus) httpapi.Member {
 		Workers: append([]string{}, x.GetWorkers()...), Ranges: append([]string{}, x.GetRanges()...), Copies: x.GetCopies(),
 		CertificateEnds: x.GetCertificateEnds(), CertificateLate: x.GetCertificateLate(), Version: x.GetVersion(), Cause: x.GetCause(), Drained: x.GetDrained(),
 		Memory: usageOf(float64(x.GetMemory()), float64(x.GetMemoryLimit())), CPU: usageOf(r.GetCpu(), float64(r.GetCores())),
+		GPUs:      usageOf(float64(r.GetGpusTaken()), float64(r.GetGpus())),
 		Disk:      usageOf(float64(r.GetDisk()-r.GetDiskFree()), float64(r.GetDisk())),
 		JobMemory: x.GetJobMemory(), JobDisk: x.GetJobDisk()}
 	for _, l := range x.GetUnreachable() {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
@@ -39,6 +40,21 @@ func (s *Scorer) print(line string) {
 // AllowExec gives consent to running the code that the model contains. It does nothing for a model without code. It must
 // be called before the Scorer is shared, and the caller must then call Close.
 func (s *Scorer) AllowExec() { s.allowsExec = true }
+
+// UseDevice has a PyTorch module compute on job.CPU, which "" stands for too, or on job.CUDA. That need not be the device
+// that it was trained on. It must be called before the first prediction. The error is param.Invalid.
+func (s *Scorer) UseDevice(device string) error {
+	switch {
+	case device == "" || device == job.CPU:
+	case device != job.CUDA:
+		return param.Errorf(param.Invalid, "--device must be cpu or cuda, not %q", device)
+	case s.program == nil || s.Job.Model.Torch == "":
+		return param.Errorf(param.Invalid, "--device cuda is only for a PyTorch module, and %s has another model: remove it", s.Stored.Dir())
+	default:
+		s.program.UseGPU()
+	}
+	return nil
+}
 
 // CheckExec returns a param.Invalid error that wraps ErrExecNotAllowed if the model contains code, and AllowExec has not
 // been called.

@@ -63,6 +63,7 @@ if [[ $parts == *lint* ]]; then
 	"$venv/bin/mypy" experiments/readers --exclude '/lakes\.py$' || failed=1
 	# These come last, because each change of options makes mypy discard its cache and check the libraries again.
 	MYPYPATH=python "$venv/bin/mypy" --follow-imports=silent --allow-subclassing-any examples/two-tower || failed=1
+	"$venv/bin/mypy" --follow-imports=silent --allow-subclassing-any deploy/kubernetes/gpu || failed=1
 	"$venv/bin/mypy" --follow-imports=silent --allow-untyped-calls experiments/cluster/kill.py || failed=1
 	MYPYPATH=experiments/sharding:experiments/als:experiments/speedup \
 		"$venv/bin/mypy" --allow-subclassing-any experiments/custom || failed=1

@@ -33,7 +33,7 @@ type evaluateFlags struct {
 	require   []string
 	json      bool
 	html      string
-	exec      allowExec
+	code      codeFlags
 }
 
 func evaluateCommand() *cobra.Command {
@@ -101,7 +101,7 @@ read; 3 cluster unreachable; 4 a requirement is not met.`,
 func (f *evaluateFlags) register(c *cobra.Command) {
 	rowFlags(c, &f.rows)
 	f.task.add(c)
-	f.exec.add(c)
+	f.code.add(c)
 	flags := c.Flags()
 	flags.StringVar(&f.rows.Labels, "labels", "", "label file of idx, uci-bow or matrix-market data")
 	flags.StringSliceVar(&f.By, "by", nil, "also give the metrics for each value of these columns (comma-separated, or repeated)")
@@ -196,10 +196,10 @@ func (f *evaluateFlags) allowCode(model *predict.Scorer) error {
 	if _, err := f.Inputs(model, f.rows.Input); err != nil && hasCode(f.Models(model)) {
 		return err
 	}
-	if err := f.exec.apply(model); err != nil || f.Against == nil {
+	if err := f.code.apply(model); err != nil || f.Against == nil {
 		return err
 	}
-	if err := f.exec.apply(f.Against); err != nil {
+	if err := f.code.apply(f.Against); err != nil {
 		return fmt.Errorf("--against: %w", err)
 	}
 	return nil
@@ -224,7 +224,7 @@ func (f *evaluateFlags) evaluateOnCluster(ctx context.Context, path string, mode
 	if err != nil {
 		return nil, err
 	}
-	task := job.Task{Kind: "evaluate", AllowExec: bool(f.exec)}
+	task := job.Task{Kind: "evaluate", AllowExec: f.code.allowExec, Device: f.code.device}
 	task.Options, _ = json.Marshal(f.Options) // Inputs has rejected a threshold that is not finite
 	var models []*artifact.Model
 	for i, m := range f.Models(model) {

@@ -58,7 +58,7 @@ not found, or the rows cannot be read; 3 cluster unreachable.`,
 		ValidArgsFunction: completeArgs(directories, anyFile),
 	}
 	f.add(c)
-	f.allowExec.add(c)
+	f.code.add(c)
 	c.Flags().BoolVar(&f.Probabilities, "probabilities", false, "print the probabilities of all classes instead of the label (softmax, mlp); in a table, add a column for each class")
 	c.Flags().BoolVar(&f.JSON, "json", false, "print one JSON object per line")
 	c.Flags().IntVar(&f.Explain, "explain", 0, "add the `N` features that contribute most to each prediction")

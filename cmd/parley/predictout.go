@@ -34,7 +34,7 @@ type scoreFlags struct {
 	out        string
 	maxBadRows int64
 	task       taskFlags
-	allowExec  allowExec
+	code       codeFlags
 	// prepare, if not nil, completes the options and the input once the model is known to fit them.
 	prepare func(*cobra.Command, *predict.Scorer) error
 }
@@ -76,7 +76,7 @@ func (f *scoreFlags) run(c *cobra.Command, model, data string) error {
 		return exit.With(exit.Usage, err)
 	}
 	f.ForPeople = f.out == "" && terminalWidth() > 0 && !f.JSON && f.Format != "jsonl"
-	err = cmp.Or(f.Check(scorer), f.allowExec.apply(scorer))
+	err = cmp.Or(f.Check(scorer), f.code.apply(scorer))
 	if err == nil && f.prepare != nil {
 		err = f.prepare(c, scorer)
 	}
@@ -235,7 +235,7 @@ func (f *scoreFlags) scoreOnCluster(ctx context.Context, remote *node.Remote, co
 	options, _ := json.Marshal(f.Options) // Check has rejected a threshold that is not finite
 	models := []job.TaskModel{offline.TaskModel(scorer.Stored, model, f.rows.Input)}
 	j, err := f.task.job(job.Task{Kind: command, Models: models, Options: options, NoRows: f.lacksRows(),
-		AllowExec: bool(f.allowExec)}, f.rows, f.out)
+		AllowExec: f.code.allowExec, Device: f.code.device}, f.rows, f.out)
 	if err != nil {
 		return nil, err
 	}

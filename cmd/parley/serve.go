@@ -33,7 +33,7 @@ type serveOptions struct {
 	require, rows    []string
 	watch            time.Duration
 	allowNewFields   bool
-	allowExec        allowExec
+	code             codeFlags
 	limits           serve.Limits
 	body             sizeValue
 	recordDir        string
@@ -97,7 +97,7 @@ func (o *serveOptions) register(c *cobra.Command) {
 		"and load them, such as 10s (default: never)")
 	f.BoolVar(&o.allowNewFields, "allow-new-fields", false, "accept new versions and shadows that need more fields "+
 		"than the first version; where a request lacks such a field, it is a missing value")
-	o.allowExec.add(c)
+	o.code.add(c)
 	f.StringArrayVar(&o.models, "model", nil, "`[NAME=]MODEL` to serve, like a positional argument; for containers whose command line must end in serve, as on SageMaker")
 	completeFlag(c, "model", directories)
 	f.StringArrayVar(&o.shadows, "shadow", nil, "`[NAME=]MODEL` to run as a shadow of model NAME: it receives the same rows, and /metrics reports how the predictions differ")

@@ -54,9 +54,9 @@ func (o *serveOptions) entries(args []string, remote *node.Remote) ([]serve.Entr
 	for i := range entries {
 		entries[i] = serve.Entry{Name: names[i], Loader: loader.Loader{Store: remote, Path: paths[i], Corpus: corpora[i], Warn: printWarning,
 			Keep: kept[i], Cache: cache, Require: required[i], RequireData: rows[i],
-			AllowExec: bool(o.allowExec), Print: printOfModel}}
+			AllowExec: o.code.allowExec, Device: o.code.device, Print: printOfModel}}
 		if shadows[i] != "" {
-			entries[i].Shadow = loader.Loader{Store: remote, Path: shadows[i], AllowExec: bool(o.allowExec), Print: printOfModel}
+			entries[i].Shadow = loader.Loader{Store: remote, Path: shadows[i], AllowExec: o.code.allowExec, Device: o.code.device, Print: printOfModel}
 		}
 	}
 	return entries, nil

@@ -126,8 +126,8 @@ func printStatus(out io.Writer, s *parleyv1.StatusReply, terminal bool) error {
 	return nil
 }
 
-// printRoom prints the memory and the disk of each node, with the shares of the jobs. Its lines are indented and come after
-// the other tables, whose rows scripts find by their first word.
+// printRoom prints the memory, the disk and the GPUs of each node, with the shares of the jobs. Its lines are indented and
+// come after the other tables, whose rows scripts find by their first word.
 func printRoom(out io.Writer, members []httpapi.Member) error {
 	w := newTable(out)
 	display.Fprintf(w, "\n  ADDRESS\tRESOURCE\tUSED\tBY JOB\n")
@@ -143,6 +143,9 @@ func printRoom(out io.Writer, members []httpapi.Member) error {
 		}
 		line("memory", m.Memory, m.JobMemory)
 		line("disk", m.Disk, m.JobDisk)
+		if u := m.GPUs; u != nil {
+			display.Fprintf(w, "  %s\tGPUs\t%g of %g\t-\n", m.Bind, u.Used, u.Limit)
+		}
 	}
 	return w.Flush()
 }

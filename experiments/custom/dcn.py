@@ -1,33 +1,44 @@
 """A deep and cross network (DCN-v2) for the clicks of tools/clicks. Parley and plain PyTorch train the same module."""
 
+import itertools
+
 import torch
 from torch import Tensor, nn
 
 NUMBERS = [f"i{i}" for i in range(1, 14)]
 CATEGORIES = [f"c{i}" for i in range(1, 27)]
-WIDTH, CROSS_RANK, SPREAD = 16, 64, 0.01
+SPREAD = 0.01
 
 
 class DCN(nn.Module):
     """Has a table for each categorical column, 3 low-rank cross layers and 2 hidden layers: 0.3M dense weights."""
 
-    def __init__(self, rows: dict[str, int] | None = None, width: int = WIDTH) -> None:
+    width = 16
+    cross_rank = 64
+    hidden: tuple[int, ...] = (256, 128)
+
+    def __init__(self, rows: dict[str, int] | None = None) -> None:
         """Makes tables with the given numbers of rows. Parley sizes them itself."""
         super().__init__()
+        width, rank = self.width, self.cross_rank
         rows = rows or dict.fromkeys(CATEGORIES, 10)
         self.tables = nn.ModuleDict({name: nn.Embedding(rows[name], width, sparse=True) for name in CATEGORIES})
         for weight in self.tables.parameters():
             nn.init.normal_(weight, std=SPREAD)
         inputs = len(NUMBERS) + width * len(CATEGORIES)
         self.cross = nn.ModuleList(
-            nn.Sequential(nn.Linear(inputs, CROSS_RANK, bias=False), nn.Linear(CROSS_RANK, inputs)) for _ in range(3)
+            nn.Sequential(nn.Linear(inputs, rank, bias=False), nn.Linear(rank, inputs)) for _ in range(3)
         )
-        self.deep = nn.Sequential(nn.Linear(inputs, 256), nn.ReLU(), nn.Linear(256, 128), nn.ReLU())
-        self.head = nn.Linear(inputs + 128, 1)
+        self.deep = nn.Sequential()
+        for before, after in itertools.pairwise([inputs, *self.hidden]):
+            self.deep.extend([nn.Linear(before, after), nn.ReLU()])
+        self.head = nn.Linear(inputs + self.hidden[-1], 1)
 
     def forward(self, **columns: Tensor) -> dict[str, Tensor]:
         numbers = torch.stack([columns[name] for name in NUMBERS], dim=1)
-        first = torch.cat([numbers, *(self.tables[name](columns[name]) for name in CATEGORIES)], dim=1)
+        return self.dense(torch.cat([numbers, *(self.tables[name](columns[name]) for name in CATEGORIES)], dim=1))
+
+    def dense(self, first: Tensor) -> dict[str, Tensor]:
         crossed = first
         for layer in self.cross:
             crossed = first * layer(crossed) + crossed
@@ -37,6 +48,15 @@ class DCN(nn.Module):
         return nn.functional.binary_cross_entropy_with_logits(out["logit"], label)
 
 
-def wide() -> DCN:
-    """Returns the network with tables of 64 columns, which are larger than any node."""
-    return DCN(width=64)
+class Wide(DCN):
+    """Has tables that are larger than any node."""
+
+    width = 64
+
+
+class Large(DCN):
+    """Has 8.5M dense weights."""
+
+    width = 64
+    cross_rank = 512
+    hidden = (1024, 1024, 512, 256)

@@ -112,7 +112,7 @@ def data_parallel(o: Options, directory: Path) -> None:
 
 
 def large_tables(o: Options, directory: Path) -> None:
-    job = write_job(o, directory, workers=o.nodes, module="wide")
+    job = write_job(o, directory, workers=o.nodes, module="Wide")
     print(describe(train_on_rack(o, job, "--gb=1").report))
 
 

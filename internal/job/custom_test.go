@@ -21,10 +21,26 @@ func TestKeysOfACustomModel(t *testing.T) {
 		"data.min_count=2":              "does nothing without model.tables",
 		"optimizer.table_rate=0.1":      "does nothing without model.tables",
 		"optimizer.kind=lbfgs":          "optimizer.kind",
+		"model.device=gpu":              "model.device",
+		"model.precision=tf32":          "does nothing on a CPU",
+		"run.steps=16":                  "does nothing unless the model is a PyTorch module with run.workers 1",
 		"run.batch=1":                   "must be at least 2",
 	} {
 		if _, err := Parse("j.yaml", []byte(text), []string{override}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", override, err, want)
+		}
+	}
+}
+
+func TestJobOnAGPUHasOneWorker(t *testing.T) {
+	const text = "{data: a.csv, model: {kind: custom, torch: model.py:Net, device: cuda}, output: out}"
+	for override, want := range map[string]int{"run.steps=16": 1, "run.workers=3": 3} {
+		j, err := Parse("j.yaml", []byte(text), []string{override})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if j.Run.Workers != want || j.AutoWorkers || j.StepsOnWorker() != (want == 1) {
+			t.Errorf("%s: %d workers, want exactly %d", override, j.Run.Workers, want)
 		}
 	}
 }

@@ -92,7 +92,7 @@ func TestFaultsOfText(t *testing.T) {
 }
 
 func TestFaultsOfKeys(t *testing.T) {
-	const here = "epochs, tolerance, batch, workers, ranges, max_servers, max_trainers, priority, seed, consistency, staleness, replicas, resume, wire, checkpoint, stop, curve, until, publish, time_limit, cut"
+	const here = "epochs, tolerance, batch, workers, steps, ranges, max_servers, max_trainers, priority, seed, consistency, staleness, replicas, resume, wire, checkpoint, stop, curve, until, publish, time_limit, cut"
 	checkFaults(t, []faultCase{
 		{name: "misspelt", text: with("run:\n  epohcs: 3\n"), want: "j.yaml:8: run.epohcs: unknown key; did you mean run.epochs?"},
 		{name: "other level", text: with("epochs: 3\n"), want: "j.yaml:7: epochs: unknown key; did you mean run.epochs?"},

@@ -18,6 +18,8 @@ type Task struct {
 	NoRows bool `json:"no_rows,omitempty"`
 	// AllowExec is the user's consent to running the code that the models contain. Each agent must allow that too.
 	AllowExec bool `json:"allow_exec,omitempty"`
+	// Device is where a PyTorch module computes: CPU, which "" stands for too, or CUDA.
+	Device string `json:"device,omitempty"`
 }
 
 // TaskModel is a model that every trainer of a task reads.

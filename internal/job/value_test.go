@@ -35,7 +35,7 @@ func TestFaultsOfValues(t *testing.T) {
 		{"run.seed=18446744073709551616", "must be at most 18446744073709551615, not 18446744073709551616"},
 		{"run.consistency=bps", `unknown value "bps"; did you mean bsp?`},
 		{"run.replicas=3", "must be at most 2, not 3"},
-		{"run=3", "must be a mapping of keys (epochs, tolerance, batch, workers, ranges, max_servers, max_trainers, priority, seed, consistency, staleness, replicas, resume, wire, checkpoint, stop, curve, until, publish, time_limit, cut), not 3"},
+		{"run=3", "must be a mapping of keys (epochs, tolerance, batch, workers, steps, ranges, max_servers, max_trainers, priority, seed, consistency, staleness, replicas, resume, wire, checkpoint, stop, curve, until, publish, time_limit, cut), not 3"},
 		{"optimizer.kind=lbgfs", `unknown value "lbgfs"; did you mean lbfgs?`},
 		{"optimizer.kind=''", "must not be empty; use adagrad, sgd, momentum, adam, ftrl, lbfgs, newton, quasi_newton, gibbs or stagewise"},
 		{"optimizer.rate=0", "must be more than 0, not 0"},
@@ -100,7 +100,7 @@ func TestFaultsOfOverrides(t *testing.T) {
 		{"=3", "override =3: must be key.path=value, such as run.epochs=3"},
 		{"run.epochs=", "override run.epochs=: has no value; write run.epochs=VALUE, or run.epochs=null for the default"},
 		{"run.epoch=3", "override run.epoch=3: unknown key; did you mean run.epochs?"},
-		{"run..epochs=3", "override run..epochs=3: run.: unknown key; the keys here are epochs, tolerance, batch, workers, ranges, max_servers, max_trainers, priority, seed, consistency, staleness, replicas, resume, wire, checkpoint, stop, curve, until, publish, time_limit, cut\n" +
+		{"run..epochs=3", "override run..epochs=3: run.: unknown key; the keys here are epochs, tolerance, batch, workers, steps, ranges, max_servers, max_trainers, priority, seed, consistency, staleness, replicas, resume, wire, checkpoint, stop, curve, until, publish, time_limit, cut\n" +
 			"override run..epochs=3: unknown key; did you mean run.epochs?"},
 		{"run={epochs: 0}", "override run={epochs: 0}: run.epochs: must be at least 1, not 0"},
 		{"run={epochs: 1, epochs: 2}", "override run={epochs: 1, epochs: 2}: run.epochs: is given twice, first on line 1; keep one of them"},

@@ -1,6 +1,7 @@
 // Package custom trains and applies a model that its user has written (docs/adr/0068-own-models.md). The user's program
 // runs in model processes, and computes the loss and the gradients of one batch at a time. Everything else is done as for
-// other kinds: the servers hold the parameters, and apply the optimizer.
+// other kinds: the servers hold the parameters, and apply the optimizer. Only the single worker of a PyTorch module takes
+// the optimizer's steps in its process (steps.go).
 //
 // A Runner has the processes of one job on one node. In the order of a job's life, it describes the model (runner.go),
 // checks it on a probe batch (probe.go), and makes the Learner with which workers train and evaluate (learner.go). Saved

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"math"
 	"os"
 	"runtime"
 	"slices"
@@ -28,6 +29,8 @@ type Environment struct {
 	Differs func(cause string)
 	// Room returns how many more bytes of memory the processes may take together.
 	Room func() int64
+	// MostGPUs limits the GPUs that a model with model.device cuda takes.
+	MostGPUs int
 }
 
 // pythonVariable names the interpreter for a job without model.python, and for saved models.
@@ -37,7 +40,6 @@ const pythonVariable = "PARLEY_PYTHON"
 type Runner struct {
 	program     modelprocess.Program
 	environment Environment
-	mostGPUs    int // further GPUs would only help to evaluate, and other jobs may need them
 
 	mu   sync.Mutex // held while the pool is replaced
 	pool atomic.Pointer[modelprocess.Pool]
@@ -56,7 +58,7 @@ func NewRunner(j *job.Job, archive []byte, e Environment) (*Runner, error) {
 		os.RemoveAll(dir)
 		return nil, err
 	}
-	r := &Runner{program: programOf(j, dir), environment: e, mostGPUs: j.Run.Workers}
+	r := &Runner{program: programOf(j, dir), environment: e}
 	r.pool.Store(r.newPool())
 	return r, nil
 }
@@ -107,7 +109,7 @@ func (r *Runner) mostProcesses() int {
 	const spareProcesses = 3
 	pool, cores := r.pool.Load(), runtime.GOMAXPROCS(0)
 	if r.program.OnGPU {
-		cores = min(len(gpu.Visible()), r.mostGPUs)
+		cores = min(len(gpu.Visible()), cmp.Or(r.environment.MostGPUs, math.MaxInt))
 	}
 	running := pool.Count()
 	if r.environment.Room == nil || running == 0 || running >= cores {

@@ -129,6 +129,9 @@ func (s *Saved) runner() (_ *Runner, err error) {
 	return s.mu.runner, err
 }
 
+// UseGPU has the model compute on this machine's GPUs. It must be called before the first process starts.
+func (s *Saved) UseGPU() { s.job.Model.Device = job.CUDA }
+
 // Start waits until the first process is ready, so that its errors show before any rows are read.
 func (s *Saved) Start(ctx context.Context) error {
 	return s.use(ctx, func(*modelprocess.Process, *processState) error { return nil })

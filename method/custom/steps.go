@@ -3,14 +3,17 @@ package custom
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"sync"
+	"time"
 
 	"parley/internal/job"
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
+	"parley/internal/process/clock"
 	"parley/internal/rows/batch"
 	"parley/internal/usermodel"
 	"parley/internal/usermodel/message"
@@ -234,7 +237,20 @@ func (r *stepRound) Run(ctx context.Context, servers trainer.ServerClient, state
 		}
 		return err
 	})
-	return done, err
+	return done, r.explainFull(ctx, err)
+}
+
+// explainFull makes the error of a full GPU retryable, and returns any other as it is. The coordinator then restarts the
+// worker a few times, which begins with short rounds unless the job has run.steps. The pause before that lets another
+// job end that has filled the GPU.
+func (r *stepRound) explainFull(ctx context.Context, err error) error {
+	const pause = 2 * time.Second
+	modelError, ok := errors.AsType[*modelprocess.ModelError](err)
+	if !ok || !modelError.Full {
+		return err
+	}
+	clock.Sleep(ctx, pause)
+	return param.Errorf(param.Retryable, "with run.batch %d and run.steps %d: %s", r.model.plan.Job.Run.Batch, len(r.steps), modelError.Message)
 }
 
 // load begins a round, and sends the process the frozen tensors only if it lacks them.

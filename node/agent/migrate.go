@@ -8,8 +8,10 @@ import (
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/method"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
+	"parley/ps/optim"
 )
 
 // This file is the servers' half of the migration in coordinator/migrate.go.
@@ -22,6 +24,35 @@ func migrateSnapshot(s *ps.Snapshot, j *job.Job, spec ps.Spec, version param.Ver
 		completeState(s, spec, j.Method().HasTerms)
 		rewind(s, spec, version)
 	}
+	if j.Model.About().RunsCode {
+		migrateUserModel(s, j, spec)
+	}
+}
+
+// migrateUserModel adapts a snapshot of a user's own model from release 0.7.0. Its servers took every step, also for a
+// single worker, and its large tables had a slot for the L2 penalty of the rounds that did not use a row.
+func migrateUserModel(s *ps.Snapshot, j *job.Job, spec ps.Spec) {
+	keys := spec.Span.Len()
+	if s.Offsets != nil {
+		keys = len(s.Offsets) * spec.Width
+	}
+	floats := keys * spec.Slots()
+	if j.Model.L2 > 0 && len(s.State) == floats+keys {
+		rule, _ := optim.New(method.Settings{Job: j}.Optimizer()) // spec was made from the same settings
+		optim.DeferL2(rule).(optim.DeferredL2).CatchUp(s.State, s.L2Clock[0], nil)
+		s.State = s.State[:floats]
+		s.L2Clock = [2]float64{}
+	}
+	if !j.StepsOnWorker() {
+		return
+	}
+	if len(s.State) == keys { // buffers had no slots beside their values
+		s.State = append(s.State, make([]float32, floats-keys)...)
+	}
+	// With one worker, run.consistency has changed nothing but these counters.
+	s.Clocks = nil
+	s.Recent = nil
+	s.Window = 0
 }
 
 // completeState adds the state that later releases have introduced. That comes at the end of a range's slots and

@@ -164,6 +164,9 @@ func (w *jobData) taskScorer(j *job.Job, i int) (_ *predict.Scorer, err error) {
 		return nil, param.Errorf(param.Invalid, "the model contains code, and this node does not allow jobs to run any: "+
 			"start its agent with --allow-exec, or run parley %s without --cluster", j.Task.Kind)
 	}
+	if err := m.scorer.UseDevice(j.Task.Device); err != nil {
+		return nil, err
+	}
 	if j.Task.AllowExec {
 		m.scorer.AllowExec()
 	}

@@ -14,6 +14,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/plan/choice"
+	"parley/internal/process/gpu"
 	"parley/internal/usermodel/code"
 	"parley/method"
 	"parley/method/custom"
@@ -47,6 +48,7 @@ func (u *userModel) open(j *job.Job) (*custom.Runner, error) {
 		return nil, err
 	}
 	environment := custom.Environment{TempDir: config.DataDir, Print: u.print, Differs: u.differs, Room: u.agent.roomForProcesses}
+	environment.MostGPUs = j.Run.Workers // further ones would only help to evaluate, and other jobs may need them
 	runner, err := custom.NewRunner(j, archive, environment)
 	if err != nil {
 		return nil, err
@@ -54,6 +56,9 @@ func (u *userModel) open(j *job.Job) (*custom.Runner, error) {
 	u.codeSHA256 = code.SHA256(archive)
 	u.runner.Store(runner)
 	runner.Warm(1) // it starts while the data is read
+	if j.Model.Torch != "" && j.Model.Device == "" && len(gpu.Visible()) > 0 {
+		u.remark("(the module trains on the CPU, although this machine has a GPU: set model.device to cuda to use it)", "")
+	}
 	return runner, nil
 }
 

@@ -12,6 +12,8 @@ var (
 	memoryLimitDesc = nodeDesc("memory_limit_bytes", "Memory that the node's process could get.")
 	cpuDesc         = nodeDesc("cpu_cores", "Cores that the node's process has kept busy in the last seconds.")
 	cpuLimitDesc    = nodeDesc("cpu_limit_cores", "Cores that the node's process may use.")
+	gpusDesc        = nodeDesc("gpus", "GPUs on which the node runs a PyTorch module.")
+	gpuLimitDesc    = nodeDesc("gpu_limit", "GPUs that the node may use.")
 	diskUsedDesc    = nodeDesc("disk_used_bytes", "Space that is not available on the file system of the node's data directory.")
 	diskLimitDesc   = nodeDesc("disk_limit_bytes", "Size of the file system of the node's data directory.")
 	sentDesc        = nodeDesc("sent_bytes_per_second", "Outbound traffic of the node's network interface in the last seconds.")
@@ -36,6 +38,7 @@ func collectNodes(s *Status, out chan<- prometheus.Metric) {
 		}
 		usage(memoryDesc, memoryLimitDesc, m.Memory)
 		usage(cpuDesc, cpuLimitDesc, m.CPU)
+		usage(gpusDesc, gpuLimitDesc, m.GPUs)
 		usage(diskUsedDesc, diskLimitDesc, m.Disk)
 		if m.Network != nil {
 			gauge(sentDesc, m.Network.Sent)

@@ -48,6 +48,7 @@ type Member struct {
 	// What a node cannot measure is nil. Nodes of earlier releases report only their memory.
 	Memory  *Usage   `json:"memory,omitempty"` // bytes of the process, and those that it could get
 	CPU     *Usage   `json:"cpu,omitempty"`    // cores of the process
+	GPUs    *Usage   `json:"gpus,omitempty"`   // those with a model process, and all; nil without any
 	Disk    *Usage   `json:"disk,omitempty"`   // bytes of the data directory's file system
 	Network *Traffic `json:"network,omitempty"`
 	// JobMemory has the estimated bytes of each job that the node works on. JobDisk has those of the models, checkpoints

@@ -1,4 +1,4 @@
-"""Makes a PyTorch module from the code of a saved model, as internal/usermodel/modelprocess/torch_server.py does.
+"""Makes a PyTorch module from the code of a saved model, as internal/usermodel/modelprocess/parley_server does.
 
 A model process has an interpreter to itself. Here the caller and other models may have files of the same names, such as
 model.py. So the files of each model are imported as a package with a unique name, and their own import statements are

@@ -52,6 +52,7 @@ type Loader struct {
 
 	// AllowExec is the consent to running the code of any model that appears at Path. Without it, such a model is refused.
 	AllowExec bool
+	Device    string            // where a PyTorch module computes, as for predict.Scorer.UseDevice
 	Print     func(line string) // receives what that code prints; nil discards it
 }
 
@@ -144,6 +145,11 @@ func (l Loader) Load(ctx context.Context) (m serve.Loaded, err error) {
 // start starts the code of a model that has any, while the files of a download are still there.
 func (l Loader) start(ctx context.Context, m *predict.Scorer) error {
 	m.OnPrint = l.Print
+	if m.Job.Model.Torch != "" { // a server may have other models beside it
+		if err := m.UseDevice(l.Device); err != nil {
+			return err
+		}
+	}
 	if l.AllowExec {
 		m.AllowExec()
 	}

@@ -161,6 +161,55 @@ func TestCustomModelKeepsItsHash(t *testing.T) {
 	t.Run("torch", func(t *testing.T) { checkHashThroughFaults(newTorchPlace(t)) })
 }
 
+// A single worker takes many steps in a round, and ends one wherever a checkpoint is due.
+func TestStepsOnTheWorkerKeepTheirHash(t *testing.T) {
+	longTest(t)
+	p, c := newTorchPlace(t), new(testCluster)
+	keys := []string{"run.workers=1", "run.epochs=6", "run.checkpoint.every=1s"}
+	want := p.train("alone", "run.workers=1", "run.epochs=6", "run.steps=1").ModelSHA256
+	for _, roles := range []string{"coordinator,ps", "ps", "trainer", "trainer"} {
+		p.addNode(c, roles)
+	}
+	job := p.start(slices.Concat([]string{"train", "job.yaml", "--cluster", c.address(), "run.steps=7"}, keys)...)
+	c.awaitRounds(t, 20)
+	for _, trainer := range c.nodes[2:] {
+		for _, pid := range childrenOf(trainer.background) {
+			victim, err := os.FindProcess(pid)
+			succeed(t, err)
+			succeed(t, victim.Kill())
+		}
+	}
+	c.awaitRounds(t, 20)
+	c.nodes[1].kill(t)
+	c.awaitRounds(t, 20)
+	p.addNode(c, "trainer")
+	c.nodes[2].kill(t)
+	c.nodes[3].kill(t)
+	c.awaitRounds(t, 20)
+	succeed(t, job.cmd.Process.Signal(os.Interrupt))
+	if o := waitFor(t, job, patience); o.code == 0 {
+		t.Fatalf("the job has ended before it was interrupted:\n%s", o.stderr)
+	}
+	// It resumes with rounds as long as an epoch, which checkpoints must end early.
+	if got := p.train("run", append(keys, "--resume", "run.steps=1000")...).ModelSHA256; got != want {
+		t.Errorf("hash %s, want %s", got, want)
+	}
+	if log := p.read("run/events.jsonl"); !strings.Contains(log, "resumes from the checkpoint") {
+		t.Errorf("the job has started from scratch:\n%s", log)
+	}
+}
+
+func TestJobWithoutItsGPU(t *testing.T) {
+	p := newTorchPlace(t)
+	for visible, want := range map[string]string{"": "this machine has no GPU", "99": "the device is cuda, but PyTorch"} {
+		cmd := parley(t, "train", filepath.Join(p.dir, "job.yaml"), "model.device=cuda", "--force")
+		cmd.Env = append(cmd.Env, "CUDA_VISIBLE_DEVICES="+visible)
+		if output, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(output), want) {
+			t.Errorf("with the GPUs %q, got %v:\n%s", visible, err, output)
+		}
+	}
+}
+
 func checkHashThroughFaults(p customPlace) {
 	t := p.t
 	keys := []string{"run.workers=4", "run.checkpoint.every=1s"}

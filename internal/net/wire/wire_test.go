@@ -125,6 +125,9 @@ func samples() []Request {
 		if i%2 == 1 {
 			push.Job = "another"
 		}
+		if i%3 == 0 {
+			push.Steps = 256
+		}
 		out = append(out, r, push)
 	}
 	return out

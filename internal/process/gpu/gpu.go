@@ -77,5 +77,15 @@ func Take() (name string, release func(), err error) {
 		users.Lock()
 		defer users.Unlock()
 		users.of[name]--
+		if users.of[name] == 0 {
+			delete(users.of, name)
+		}
 	}, nil
+}
+
+// Taken returns the number of GPUs that have a process.
+func Taken() int {
+	users.Lock()
+	defer users.Unlock()
+	return len(users.of)
 }

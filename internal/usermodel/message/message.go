@@ -96,6 +96,7 @@ type Header struct {
 	Room      int64     `json:"room,omitempty"`
 
 	Error  string  `json:"error,omitempty"` // the text of an Error
+	Full   bool    `json:"full,omitempty"`  // its cause is that the GPU has no memory left
 	Arrays []Array `json:"arrays,omitempty"`
 }
 

@@ -62,6 +62,8 @@ var ErrClosed = errors.New("the processes of the model have been stopped")
 type ModelError struct {
 	// Message begins with the user's file and line where they are known. It may have several lines.
 	Message string
+	// Full says that the GPU had no memory left, which may be the fault of another program.
+	Full bool
 }
 
 // Error returns the message.

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"parley/internal/param"
 	"parley/internal/process/clock"
 	"parley/internal/usermodel"
 	"parley/internal/usermodel/message"
@@ -101,7 +102,7 @@ func (p *Process) exchange(ctx context.Context, h message.Header, body message.B
 	}
 	p.patience.Store(nil)
 	if reply.Type == message.Error {
-		return modelErrorf("%s", printable(reply.Error, maxErrorBytes))
+		return &param.Error{Kind: param.Invalid, Err: &ModelError{Message: printable(reply.Error, maxErrorBytes), Full: reply.Full}}
 	}
 	return nil
 }

@@ -1111,6 +1111,8 @@ type Resources struct {
 	Received *float64               `protobuf:"fixed64,6,opt,name=received,proto3,oneof" json:"received,omitempty"`
 	// The bytes of the largest files that the node keeps for jobs: models by job, and uploads and checkpoints by their names.
 	Stored        map[string]int64 `protobuf:"bytes,7,rep,name=stored,proto3" json:"stored,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	Gpus          uint32           `protobuf:"varint,8,opt,name=gpus,proto3" json:"gpus,omitempty"`                            // that it may use
+	GpusTaken     uint32           `protobuf:"varint,9,opt,name=gpus_taken,json=gpusTaken,proto3" json:"gpus_taken,omitempty"` // those of them that have a model process
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1192,6 +1194,20 @@ func (x *Resources) GetStored() map[string]int64 {
 		return x.Stored
 	}
 	return nil
+}
+
+func (x *Resources) GetGpus() uint32 {
+	if x != nil {
+		return x.Gpus
+	}
+	return 0
+}
+
+func (x *Resources) GetGpusTaken() uint32 {
+	if x != nil {
+		return x.GpusTaken
+	}
+	return 0
 }
 
 type WorkerStatus struct {
@@ -6167,7 +6183,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x04sent\x18\x03 \x01(\x03R\x04sent\x12\x1a\n" +
 	"\breceived\x18\x04 \x01(\x03R\breceived\x12!\n" +
 	"\fmachine_idle\x18\x05 \x01(\x03R\vmachineIdle\x12\x16\n" +
-	"\x06uptime\x18\x06 \x01(\x03R\x06uptime\"\xa9\x02\n" +
+	"\x06uptime\x18\x06 \x01(\x03R\x06uptime\"\xdc\x02\n" +
 	"\tResources\x12\x10\n" +
 	"\x03cpu\x18\x01 \x01(\x01R\x03cpu\x12\x14\n" +
 	"\x05cores\x18\x02 \x01(\rR\x05cores\x12\x12\n" +
@@ -6175,7 +6191,10 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\tdisk_free\x18\x04 \x01(\x03R\bdiskFree\x12\x17\n" +
 	"\x04sent\x18\x05 \x01(\x01H\x00R\x04sent\x88\x01\x01\x12\x1f\n" +
 	"\breceived\x18\x06 \x01(\x01H\x01R\breceived\x88\x01\x01\x128\n" +
-	"\x06stored\x18\a \x03(\v2 .parley.v1.Resources.StoredEntryR\x06stored\x1a9\n" +
+	"\x06stored\x18\a \x03(\v2 .parley.v1.Resources.StoredEntryR\x06stored\x12\x12\n" +
+	"\x04gpus\x18\b \x01(\rR\x04gpus\x12\x1d\n" +
+	"\n" +
+	"gpus_taken\x18\t \x01(\rR\tgpusTaken\x1a9\n" +
 	"\vStoredEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01B\a\n" +

@@ -65,6 +65,12 @@ class Sources:
         return "\n".join(lines)
 
 
+def is_full(error: BaseException) -> bool:
+    """Reports whether the GPU is out of memory. Only PyTorch's own allocator has a type for that, and not its libraries."""
+    text = str(error)
+    return isinstance(error, RuntimeError) and "CUDA" in text and ("out of memory" in text or "ALLOC_FAILED" in text)
+
+
 def hint_for(error: BaseException) -> str:
     """Returns advice for an exception that one of Parley's conventions has probably caused."""
     text = str(error)
@@ -74,7 +80,7 @@ def hint_for(error: BaseException) -> str:
         return "the model runs in a private copy of its files. List every file that it reads in model.files."
     if isinstance(error, ImportError) and "relative import" in text:
         return "the model's file is not imported as part of a package. Import your other files by their plain names."
-    if "CUDA" in text and ("out of memory" in text or "ALLOC_FAILED" in text):
+    if is_full(error):
         return (
             "the GPU is full. Lower run.batch, or run.steps, which is the number of batches whose rows it holds at "
             "once. nvidia-smi shows what other programs take of it."

@@ -16,6 +16,8 @@ from typing import Any
 
 import torch
 
+from .errors import is_full
+
 Tensors = list[torch.Tensor]
 Step = Callable[[Tensors], Tensors]
 
@@ -130,7 +132,7 @@ class Replayer:
         return results
 
     def explain(self, error: RuntimeError) -> str:
-        if isinstance(error, torch.cuda.OutOfMemoryError):
+        if is_full(error):
             return "the GPU has no memory for a graph"
         if "synchronizing CUDA operation" in str(error):
             return "the module waits for the GPU, as .item(), a condition on a tensor and a boolean mask do"

@@ -9,7 +9,7 @@ import os
 import sys
 import warnings
 
-from .errors import Sources
+from .errors import Sources, is_full
 from .protocol import REPLIES, REQUESTS, Header, read_header, send
 
 
@@ -46,9 +46,10 @@ def serve(start: Header) -> None:
         try:
             fields, arrays = handler.reply(header, received)
         except Exception as error:
-            send({"type": "error", "error": sources.describe(error)}, [])
-        else:
-            send({"type": "result", **fields}, arrays)
+            fields, arrays = {"type": "error", "error": sources.describe(error), "full": is_full(error)}, []
+        if fields.get("full"):  # the exception has held on to the batch's tensors until here
+            stepper.abandon()
+        send({"type": "result", **fields}, arrays)
 
 
 def main() -> None:

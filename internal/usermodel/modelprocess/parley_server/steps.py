@@ -34,6 +34,7 @@ class Stepper:
         self.model = model
         self.device = model.device
         self.layout: Header = {}
+        self.groups: list[TableRows] = []
         self.rounds = 0
         self.careful = False
         # The state of the round in main memory: that of each width of tables, of the dense parameters and of the buffers.
@@ -101,8 +102,6 @@ class Stepper:
         self.losses = []
         self.not_finite = ""
         *tables, dense, buffers = self.host
-        for group in self.groups:
-            group.state = torch.empty(0)  # frees the rows of a round that was abandoned
         for group, state in zip(self.groups, tables):
             group.state = state.to(self.device.kind)
         for own, given in self.dense.pieces(dense):
@@ -111,6 +110,12 @@ class Stepper:
             buffer.received.copy_(values)
             buffer.restore()
         self.model.set_mode(training=True)
+
+    def abandon(self) -> None:
+        """Drops the round after the GPU was full, and returns what it can of its memory to other programs."""
+        for group in self.groups:
+            group.state = torch.empty(0)
+        torch.cuda.empty_cache()
 
     def buffer_parts(self, state: torch.Tensor) -> Iterator[tuple[Dense, torch.Tensor]]:
         """Yields each buffer with its part of a state, of which buffers use only the first slot."""

@@ -1,4 +1,4 @@
-"""Tests of the rules by which torch_server.py reads a module. TestTorchServer runs them in this directory."""
+"""Tests of the rules by which parley_server reads a module. TestTorchServer runs them in this directory."""
 
 # They use unittest, since the interpreter may have nothing but PyTorch.
 # ruff: noqa: PT009, PT027
@@ -8,6 +8,7 @@ from __future__ import annotations
 import builtins
 import collections
 import pathlib
+import random
 import sys
 import tempfile
 import unittest
@@ -18,7 +19,11 @@ import torch
 from torch import Tensor, nn
 
 sys.path.insert(0, "..")
-import torch_server
+from parley_server.errors import Sources
+from parley_server.loading import import_file
+from parley_server.model import Model
+from parley_server.replay import host_state
+from parley_server.steps import Stepper
 
 X = torch.tensor([[1.0, 2.0], [3.0, 5.0]])
 
@@ -44,7 +49,7 @@ class Base(nn.Module):
 def start(make: Callable[[], Any], name: str = "make", **fields: Any) -> Any:
     vars(builtins)["make_test_module"] = make
     sys.modules.pop("modules", None)
-    return torch_server.Model({"torch": {"file": "modules.py", "name": name}, **fields})
+    return Model({"torch": {"file": "modules.py", "name": name}, **fields})
 
 
 def changing(change: Callable[[Any], Any], **attributes: Any) -> Any:
@@ -62,7 +67,7 @@ def message_of(action: Callable[[], Any]) -> str:
     try:
         action()
     except BaseException as error:
-        return str(torch_server.Sources("modules.py", {"modules.py": "own/modules.py"}).describe(error))
+        return str(Sources("modules.py", {"modules.py": "own/modules.py"}).describe(error))
     return "no error"
 
 
@@ -162,10 +167,10 @@ class Description(unittest.TestCase):
         with tempfile.TemporaryDirectory() as directory:
             path = pathlib.Path(directory, "broken.py")
             path.write_text("import torch\nclass Net(:\n")
-            sources = torch_server.Sources("broken.py", {})
+            sources = Sources("broken.py", {})
             sources.directory = directory + "/"
             with self.assertRaises(SyntaxError) as caught:
-                torch_server.import_file(str(path))
+                import_file(str(path))
         self.assertRegex(sources.describe(caught.exception), "^broken.py:2: SyntaxError")
 
 
@@ -261,6 +266,44 @@ class Batches(unittest.TestCase):
         bag = nn.EmbeddingBag(2, 2)
         self.assertIn("not in model.tables", message_of(lambda: bag(X.long())))
         self.assertIn("arrives as float32", message_of(lambda: nn.functional.cross_entropy(X, X[0])))
+
+
+class Steps(unittest.TestCase):
+    def test_padded_tables_give_the_same_step(self) -> None:
+        """Parley pads the tables only on a GPU, with the position after the round's last row."""
+
+        def step(positions: list[int]) -> list[Any]:
+            item = nn.Embedding(2, 2)
+            model = start(lambda: Base(item=item, forward=lambda x: item(x).square()), tables=["item"])
+            stepper = Stepper(model)
+            stepper.host = [torch.arange(10.0).view(1, 5, 2), torch.ones(1, 3), torch.ones(1, 0)]
+            optimizer = {"kind": "sgd", "rate": 1, "table_rate": 1, "weight_decay": 0.5}
+            layout = {"tables": ["item"], "parameters": ["linear.weight", "linear.bias"], "buffers": []}
+            layout |= {"inputs": [{"name": "x", "type": "id"}]}
+            stepper.load({"layout": layout | {"optimizer": optimizer | {"epsilon": 0, "clip_norm": 0, "l2": 0}}})
+            header = {"rows": 2, "step": {"number": 0, "schedule": 1, "sizes": [len(positions)]}}
+            stepper.step(header, [torch.empty(0), torch.empty(0), torch.tensor([1, 1]), torch.tensor(positions)])
+            return [values.tolist() for _, values in stepper.store()[1]]
+
+        # Only the row that is looked up gets its gradient, which equals the row, and its decay.
+        want = [[20.5], [[0, 1], [2, 3], [-2, -2.5], [6, 7]], [1, 1, 1], []]
+        self.assertEqual(step([0, 2]), want)
+        self.assertEqual(step([0, 2, 4, 4]), want)
+
+    def test_state_on_the_host_is_noticed(self) -> None:
+        module = Base(calls=0, seen=[], generator=random.Random(1))
+        for change in [
+            random.random,
+            lambda: torch.rand(1),
+            module.generator.random,
+            lambda: module.seen.append(1),
+            lambda: setattr(module, "calls", 1),
+        ]:
+            before = host_state(module)
+            module(X)
+            self.assertEqual(host_state(module), before)
+            change()
+            self.assertNotEqual(host_state(module), before)
 
 
 if __name__ == "__main__":
