@@ -142,7 +142,7 @@ func (p *Placement) Loads() map[param.NodeID]NodeLoad {
 	for _, node := range slices.Concat(p.reserved.trainers, p.reserved.servers) {
 		loads[node] = NodeLoad{Workers: loads[node].Workers, Ranges: loads[node].Ranges, Reservations: 1}
 	}
-	if p.job.NeedsGPU() {
+	if needsGPU(p.job) {
 		workers := countByNode(p.workers.homes())
 		for _, node := range p.reserved.trainers {
 			load := loads[node]

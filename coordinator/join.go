@@ -31,7 +31,7 @@ func (m *Machine) Join(now time.Time, nodes ...Member) {
 			x.OtherRules = true
 			x.Trainer, x.Server = false, false
 		}
-		if m.job.NeedsGPU() && x.GPUs == 0 { // it may still hold ranges
+		if needsGPU(m.job) && x.GPUs == 0 { // it may still hold ranges
 			x.Trainer = false
 		}
 		// A node at a broken link counts as lost, and is remembered apart from the members until readmit.

@@ -78,7 +78,7 @@ func New(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now time.T
 	m.activity = activityMeter{jobParts: parts, flow: m.flow, usage: &m.usage}
 	m.timeline = timelineRecorder{jobParts: parts}
 	m.placement.bounds = NodeLimits{Servers: j.Run.MaxServers, Trainers: j.Run.MaxTrainers}
-	if j.NeedsGPU() && j.Task == nil { // each trainer takes a GPU, even one without a worker
+	if needsGPU(j) && j.Task == nil { // each trainer takes a GPU, even one without a worker
 		m.placement.bounds.Trainers = cmp.Or(j.Run.MaxTrainers, j.Run.Workers)
 	}
 	if j.Run.Checkpoint.Interval() == 0 {

@@ -12,6 +12,7 @@ import (
 	"cmp"
 	"slices"
 
+	"parley/internal/job"
 	"parley/internal/param"
 )
 
@@ -89,7 +90,7 @@ func (p *Placement) trainerRank(node param.NodeID) int {
 		rank += rowlessRank
 	}
 	x := p.members.find(node)
-	if p.job.NeedsGPU() {
+	if needsGPU(p.job) {
 		rank += others.GPUs / max(1, x.GPUs) * takenGPURank
 	}
 	if x.trainer != prepared {
@@ -120,4 +121,12 @@ func (p *Placement) limitWhileWaiting(bound int, reserved []param.NodeID, ready 
 		}
 	}
 	return bound
+}
+
+// needsGPU reports whether only nodes with a GPU can be a job's trainers.
+func needsGPU(j *job.Job) bool {
+	if j.Task != nil {
+		return j.Task.Device == job.CUDA
+	}
+	return j.Model.Device == job.CUDA
 }

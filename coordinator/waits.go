@@ -91,7 +91,7 @@ func (m *waitTracker) waitsFor(takeover *coordinatorTakeover) (owner, why string
 
 // gpuHint says that a job lacks a trainer because it needs a GPU, or is "".
 func (p *Placement) gpuHint() string {
-	if !p.job.NeedsGPU() || p.members.any(isTrainer) {
+	if !needsGPU(p.job) || p.members.any(isTrainer) {
 		return ""
 	}
 	return "; the device is cuda, but no trainer has a GPU: add one, or check nvidia-smi and CUDA_VISIBLE_DEVICES on the nodes"

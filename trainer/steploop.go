@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"parley/internal/param"
-	"parley/internal/process/clock"
 	"parley/internal/process/panics"
 	"parley/internal/rows/batch"
 )
@@ -236,7 +235,7 @@ func (s *stepLoop) compute(ctx context.Context, r *preparedRound) (err error) {
 		s.assignment.round.Store(uint64(step))
 		s.assignment.ticks.Add(1)
 		if i == 0 {
-			started = clock.Monotonic()
+			started = s.assignment.clock.read()
 		}
 		return r.isRepeat || !s.assignment.leaves(step)
 	}
@@ -246,7 +245,7 @@ func (s *stepLoop) compute(ctx context.Context, r *preparedRound) (err error) {
 	})
 	host.buffers.Put(r.state)
 	r.state = result
-	r.took = clock.Monotonic().Sub(started)
+	r.took = s.assignment.clock.read().Sub(started)
 	return host.withProvenance(err, s.worker.ID, step)
 }
 

@@ -85,7 +85,7 @@ class Experiment:
         folder = Path(tempfile.mkdtemp(dir=self.work))
         data: dict[str, Any] = {"train": "train"}
         file = "dcn.py" if module in RATES else "gpu_modules.py"
-        model = {"kind": "custom", "torch": f"{HERE / file}:{module}", "python": sys.executable, "device": self.device}
+        model: dict[str, Any] = {"kind": "custom", "torch": f"{HERE / file}:{module}", "device": self.device}
         optimizer = {"kind": "adam", "rate": RATES.get(module, RATES["DCN"])}
         if module != "Order":
             numbers = [{"numeric": dcn.NUMBERS, "transform": ["log1p"]}]
@@ -94,6 +94,7 @@ class Experiment:
             optimizer["table_rate"] = TABLE_RATE
         if file != "dcn.py":
             model["files"] = [str(HERE / "dcn.py")]
+        model["python"] = sys.executable
         run = {"epochs": 1, "batch": self.batch, "workers": 1}
         job = folder.with_suffix(".yaml")
         job.write_text(json.dumps({"data": data, "model": model, "optimizer": optimizer, "run": run}))
@@ -149,7 +150,8 @@ class Experiment:
 
     def predict(self, run: Run, device: str) -> Any:
         out = self.work / f"predictions-{time.monotonic_ns()}.parquet"
-        command = [self.parley, "predict", str(run.output), "test", "--allow-exec", "--device", device, "--out", out]
+        command = [self.parley, "predict", str(run.output), "test", "--allow-exec", "--device", device]
+        command += ["--out", str(out)]
         subprocess.run(command, cwd=self.work, check=True, stdout=subprocess.DEVNULL)
         return pq.read_table(out)["logit"].to_numpy()
 

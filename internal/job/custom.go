@@ -101,25 +101,9 @@ const (
 	CUDA = "cuda"
 )
 
-// NeedsGPU reports whether only nodes with a GPU can be the job's trainers.
-func (j *Job) NeedsGPU() bool {
-	if j.Task != nil {
-		return j.Task.Device == CUDA
-	}
-	return j.Model.Device == CUDA
-}
-
 // StepsOnWorker reports whether the job's only worker takes the optimizer's steps itself, many in each round, and the
 // servers merely store the results (docs/adr/0069-steps-on-the-worker.md).
 func (j *Job) StepsOnWorker() bool { return j.Model.Torch != "" && j.Run.Workers == 1 }
-
-// Wire returns the run.wire that applies. With StepsOnWorker, rounding would make the model depend on run.steps.
-func (j *Job) Wire() string {
-	if j.StepsOnWorker() {
-		return "f32"
-	}
-	return j.Run.Wire
-}
 
 // Consistency returns the run.consistency that applies. With StepsOnWorker, no parameter is ever stale.
 func (j *Job) Consistency() string {

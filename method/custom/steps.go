@@ -6,14 +6,12 @@ import (
 	"errors"
 	"slices"
 	"sync"
-	"time"
 
 	"parley/internal/job"
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
-	"parley/internal/process/clock"
 	"parley/internal/rows/batch"
 	"parley/internal/usermodel"
 	"parley/internal/usermodel/message"
@@ -146,12 +144,13 @@ func (r *stepRound) Offsets() [][]uint32 {
 
 // numberRows returns the rows of a dictionary that any step uses, and replaces those of each step by their positions.
 func (r *stepRound) numberRows(dictionary int) []uint32 {
-	all := batch.Block{Index: []uint32{usermodel.PaddingRow}} // so that even a round without rows has one
+	used := [][]uint32{{usermodel.PaddingRow}} // so that even a round without rows has one
 	for i := range r.steps {
 		if s := &r.steps[i]; s.rows > 0 {
-			all.Index = append(all.Index, s.tableRows[dictionary]...)
+			used = append(used, s.tableRows[dictionary])
 		}
 	}
+	all := batch.Block{Index: slices.Concat(used...)}
 	new(batch.Builder).Number(&all, uint32(usermodel.FirstIDRow+r.model.module.Encoding.Dictionaries[dictionary].IDs))
 	positions := all.Index[1:]
 	for i := range r.steps {
@@ -241,15 +240,13 @@ func (r *stepRound) Run(ctx context.Context, servers trainer.ServerClient, state
 }
 
 // explainFull makes the error of a full GPU retryable, and returns any other as it is. The coordinator then restarts the
-// worker a few times, which begins with short rounds unless the job has run.steps. The pause before that lets another
-// job end that has filled the GPU.
+// worker a few times, which begins with short rounds unless the job has run.steps.
 func (r *stepRound) explainFull(ctx context.Context, err error) error {
-	const pause = 2 * time.Second
 	modelError, ok := errors.AsType[*modelprocess.ModelError](err)
 	if !ok || !modelError.Full {
 		return err
 	}
-	clock.Sleep(ctx, pause)
+	modelprocess.AwaitGPUMemory(ctx)
 	return param.Errorf(param.Retryable, "with run.batch %d and run.steps %d: %s", r.model.plan.Job.Run.Batch, len(r.steps), modelError.Message)
 }
 

@@ -184,7 +184,11 @@ func (w *jobRunner) setUp(m *parleyv1.Prepare) error {
 	if h, ok := method.HooksOf(j).(assembler); ok {
 		config.Assemble = h.Assemble
 	}
-	encoding, err := wire.ParseEncoding(j.Wire())
+	format := j.Run.Wire
+	if j.StepsOnWorker() { // rounding would make the model depend on run.steps
+		format = "f32"
+	}
+	encoding, err := wire.ParseEncoding(format)
 	if err != nil {
 		return err
 	}

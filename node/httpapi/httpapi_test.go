@@ -131,7 +131,7 @@ func cluster() *fakeNode {
 	f.status = Status{Coordinator: "n1", CoordinatorsExpected: 3, CoordinatorsActive: 2, Jobs: []Job{failed, f.job, queued}, Members: []Member{
 		{Node: "n1", Bind: "127.0.0.1:7700", Roles: []string{"coordinator", "ps"}, Silent: 0.1, Workers: []string{}, Ranges: []string{"j-1/0", "j-1/1"}},
 		{Node: "n2", Bind: "127.0.0.1:7702", Roles: []string{"trainer"}, Silent: 4, Workers: []string{"j-1/0"}, Ranges: []string{}, Version: "1.2",
-			Memory: &Usage{19e8, 2e9}, CPU: &Usage{1.5, 4}, Disk: &Usage{1e9, 4e9}, Network: &Traffic{2000, 3000}}},
+			Memory: &Usage{19e8, 2e9}, CPU: &Usage{1.5, 4}, GPUs: &Usage{1, 2}, Disk: &Usage{1e9, 4e9}, Network: &Traffic{2000, 3000}}},
 		Coordinators: []Coordinator{{"a1", "127.0.0.1:7700", true, true}, {"b2", "127.0.0.1:7704", false, true}, {"c3", "", false, false}},
 		Lost: []Member{{Node: "n3", Roles: []string{"trainer"}, Workers: []string{}, Ranges: []string{}, Silent: 120, Cause: "its connection broke"},
 			{Node: "n4", Roles: []string{"ps"}, Workers: []string{}, Ranges: []string{}, Silent: 5, Drained: true}}}

@@ -44,6 +44,7 @@ func TestMetrics(t *testing.T) {
 		`parley_job_checkpoint_interval_seconds{parley_job="j-1"} 30`, `parley_job_quarantined_rows{parley_job="j-1"} 7`,
 		`parley_job_left_seconds{parley_job="j-1"} 9`, `parley_job_left_seconds{parley_job="l-3"} NaN`, `parley_cluster_lost_nodes 1`,
 		`parley_cluster_node_memory_bytes{node="n2"} 1.9e+09`, `parley_cluster_node_cpu_limit_cores{node="n2"} 4`, `parley_cluster_node_received_bytes_per_second{node="n2"} 3000`,
+		`parley_cluster_node_gpus{node="n2"} 1`, `parley_cluster_node_gpu_limit{node="n2"} 2`,
 		`parley_job_node_time_ratio{activity="computing",node="n2",parley_job="j-1"} 0.5`,
 		`parley_job_node_time_ratio{activity="transferring",node="n2",parley_job="j-1"} 0.375`,
 		`parley_job_node_time_ratio{activity="waiting",node="n2",parley_job="j-1"} 0.125`,

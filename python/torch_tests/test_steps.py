@@ -197,7 +197,8 @@ def test_a_branch_on_the_data_is_taken_in_each_step(trainer, batches, initial):
 
 
 @pytest.mark.parametrize(
-    ("name", "device"), [("Random", "cpu"), *(pytest.param(name, "cuda", marks=NEEDS_GPU) for name in ("Random", "Dropout"))]
+    ("name", "device"),
+    [("Random", "cpu"), *(pytest.param(name, "cuda", marks=NEEDS_GPU) for name in ("Random", "Dropout"))],
 )
 def test_rounds_change_no_bit(trainer, name, device):
     first, log = trainer.train(name, f"model.device={device}", "run.steps=1")

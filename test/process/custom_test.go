@@ -13,6 +13,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/param"
 	"parley/internal/testing/testmodel"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // torchVariable names a Python interpreter that has PyTorch. Without it, the tests of PyTorch modules are skipped.
@@ -182,9 +183,16 @@ func TestStepsOnTheWorkerKeepTheirHash(t *testing.T) {
 	c.awaitRounds(t, 20)
 	c.nodes[1].kill(t)
 	c.awaitRounds(t, 20)
-	p.addNode(c, "trainer")
-	c.nodes[2].kill(t)
-	c.nodes[3].kill(t)
+	c.awaitStatus(t, "a trainer has the worker", func(s *parleyv1.StatusReply) bool {
+		for _, trainer := range c.nodes[2:] {
+			hasWorker := func(m *parleyv1.MemberStatus) bool { return m.GetBind() == trainer.Bind && len(m.GetWorkers()) > 0 }
+			if slices.ContainsFunc(s.GetMembers(), hasWorker) {
+				trainer.kill(t)
+				return true
+			}
+		}
+		return false
+	})
 	c.awaitRounds(t, 20)
 	succeed(t, job.cmd.Process.Signal(os.Interrupt))
 	if o := waitFor(t, job, patience); o.code == 0 {

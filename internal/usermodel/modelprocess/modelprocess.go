@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"parley/internal/param"
+	"parley/internal/process/clock"
 )
 
 // Program says how to run a model.
@@ -68,6 +69,9 @@ type ModelError struct {
 
 // Error returns the message.
 func (e *ModelError) Error() string { return e.Message }
+
+// AwaitGPUMemory pauses after a ModelError with Full, so that another job which has filled the GPU may end.
+func AwaitGPUMemory(ctx context.Context) { clock.Sleep(ctx, 2*time.Second) }
 
 func modelErrorf(format string, args ...any) error {
 	return &param.Error{Kind: param.Invalid, Err: &ModelError{Message: fmt.Sprintf(format, args...)}}

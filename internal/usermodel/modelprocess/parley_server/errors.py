@@ -66,7 +66,7 @@ class Sources:
 
 
 def is_full(error: BaseException) -> bool:
-    """Reports whether the GPU is out of memory. Only PyTorch's own allocator has a type for that, and not its libraries."""
+    """Reports whether the GPU is out of memory. Only PyTorch's own allocator has a type for that error."""
     text = str(error)
     return isinstance(error, RuntimeError) and "CUDA" in text and ("out of memory" in text or "ALLOC_FAILED" in text)
 

@@ -8,6 +8,7 @@ import gc
 import os
 import sys
 import warnings
+from typing import Any
 
 from .errors import Sources, is_full
 from .protocol import REPLIES, REQUESTS, Header, read_header, send
@@ -41,7 +42,7 @@ def serve(start: Header) -> None:
     gc.freeze()  # or else each full collection would visit all of PyTorch's objects
     while True:
         header = read_header()
-        handler = stepper if header["type"] in ("load", "step", "store") else model
+        handler: Any = stepper if header["type"] in ("load", "step", "store") else model
         received = handler.receive(header)
         try:
             fields, arrays = handler.reply(header, received)

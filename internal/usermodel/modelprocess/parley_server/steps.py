@@ -37,7 +37,7 @@ class Stepper:
         self.groups: list[TableRows] = []
         self.rounds = 0
         self.careful = False
-        # The state of the round in main memory: that of each width of tables, of the dense parameters and of the buffers.
+        # The round's state in main memory: of each width of tables, of the dense parameters, and of the buffers.
         self.host: Tensors = []
         self.losses: Tensors = []
         self.queued: collections.deque[torch.cuda.Event] = collections.deque()
@@ -74,8 +74,8 @@ class Stepper:
         slots = len(arrays) // len(shapes)
         self.host = []  # frees the last round's memory first
         for shape in shapes:
-            has_spare_row = len(shape) == 2
-            self.host.append(torch.empty((slots, shape[0] + has_spare_row, *shape[1:]), dtype=torch.float32, device="cpu"))
+            length = shape[0] + (len(shape) == 2)  # tables have a spare row
+            self.host.append(torch.empty((slots, length, *shape[1:]), dtype=torch.float32, device="cpu"))
             self.host[-1][:, shape[0] :] = 0
         read_arrays([part for _, part in self.parts()])
         self.model.receive({"arrays": header["arrays"][len(arrays) :]})
@@ -170,7 +170,9 @@ class Stepper:
             if len(self.queued) > MOST_QUEUED:
                 self.queued.popleft().synchronize()
 
-    def inputs(self, rows: int, floats: torch.Tensor, integers: torch.Tensor, ids: torch.Tensor) -> dict[str, torch.Tensor]:
+    def inputs(
+        self, rows: int, floats: torch.Tensor, integers: torch.Tensor, ids: torch.Tensor
+    ) -> dict[str, torch.Tensor]:
         """Returns the columns of a batch, which follow each other in the array of their type."""
         rest = {"float": floats, "integer": integers, "id": ids.long()}
         inputs = {}
@@ -185,7 +187,7 @@ class Stepper:
     def compute(self, rows: int, sizes: list[list[int]], arguments: Tensors) -> Tensors:
         """Is the part of a step that a CUDA graph can replay. It updates the dense parameters and the buffers.
 
-        It returns the loss, and for each width of tables the new state of the batch's rows and which of them it has used.
+        It returns the loss. For each width of tables follow the new state of the batch's rows, and which it has used.
         """
         factors, floats, integers, ids, *states = arguments
         weights = self.dense.state[0].clone()
