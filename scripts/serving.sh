@@ -7,7 +7,8 @@
 #   scripts/serving.sh swaps [SECONDS]    a new version every 5 s under load (default 600)
 #   scripts/serving.sh limits             slow clients, idle connections, deep JSON and huge bodies, alongside a normal client
 #
-# PARLEY=path/to/parley uses that binary instead of building one.
+# PARLEY=path/to/parley uses that binary instead of building one. KServe's client does not install on Python 3.14, so
+# clients also needs python3.13, or the interpreter that KSERVE_PYTHON names.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 if ! [[ ${1:-} =~ ^(clients|speed|record|swaps|limits)$ ]]; then
@@ -15,6 +16,7 @@ if ! [[ ${1:-} =~ ^(clients|speed|record|swaps|limits)$ ]]; then
 	exit 2
 fi
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/parley-serving
+python=python3
 export PYTHONDONTWRITEBYTECODE=1
 export AWS_EC2_METADATA_DISABLED=true MLFLOW_DISABLE_TELEMETRY=true # the clients speak with our server alone
 if [ -z "${PARLEY:-}" ]; then
@@ -24,7 +26,7 @@ fi
 
 # environment NAME PACKAGE... makes a virtual environment. Each client has its own, since their dependencies clash.
 environment() {
-	[ -d "$cache/$1" ] || python3 -m venv "$cache/$1"
+	[ -d "$cache/$1" ] || "$python" -m venv "$cache/$1"
 	"$cache/$1/bin/pip" install --quiet --no-compile --disable-pip-version-check "${@:2}"
 }
 
@@ -42,7 +44,7 @@ clients)
 	client mlflow mlflow-skinny==3.18.2 scipy
 	client sagemaker sagemaker==2.257.7
 	client triton 'tritonclient[http]==2.75.0'
-	client kserve kserve==0.21.0
+	python=${KSERVE_PYTHON:-python3.13} client kserve kserve==0.21.0
 	;;
 speed)
 	environment peer scikit-learn fastapi 'uvicorn[standard]'

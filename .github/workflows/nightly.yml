@@ -22,6 +22,7 @@ jobs:
       matrix:
         # packages are installed with apt. root is for network namespaces and mounts.
         # java is 17 for the servers whose pinned versions are not made for 25.
+        # python is a further interpreter, for a client that does not support the project's.
         include:
           - {command: scripts/cross.sh neon windows darwin rest, packages: qemu-user}
           - {command: scripts/same-bits.sh, packages: qemu-user}
@@ -35,7 +36,7 @@ jobs:
           - {command: scripts/mutate-protocol.sh}
           - {command: scripts/kubernetes.sh emulated}
           - {command: scripts/python.sh -m slow}
-          - {command: scripts/serving.sh clients}
+          - {command: scripts/serving.sh clients, python: "3.13"}
           - {command: scripts/serving.sh limits, packages: wrk}
           - {command: scripts/serving.sh swaps, packages: wrk}
           - {command: scripts/spark.sh, java: "17"}
@@ -47,26 +48,30 @@ jobs:
           - {command: scripts/stores.sh azure}
           - {command: scripts/stores.sh google}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # scripts/upgrade.sh builds an earlier release
           persist-credentials: false
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with:
           go-version: "1.27"
           cache-dependency-path: |
             **/go.sum
             .github/workflows/nightly.yml
-      - uses: actions/setup-python@v6
+      - if: matrix.python
+        uses: actions/setup-python@v7
+        with:
+          python-version: ${{ matrix.python }}
+      - uses: actions/setup-python@v7 # the last one provides python3
         with:
           python-version-file: .python-version
       - if: matrix.java
-        uses: actions/setup-java@v5
+        uses: actions/setup-java@v6
         with:
           distribution: temurin
           java-version: ${{ matrix.java }}
       - if: matrix.micromamba
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - if: matrix.packages

@@ -1,4 +1,4 @@
-# Builds the packages of a tag such as v0.7.0, and attaches them to a draft release, which a maintainer then publishes.
+# Builds the packages of a tag such as v0.8.0, and attaches them to a draft release, which a maintainer then publishes.
 name: Release
 
 on:
@@ -16,7 +16,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # scripts/package.sh clones the repository, and reads its tags
           persist-credentials: false
@@ -24,16 +24,16 @@ jobs:
         run: |
           grep -qxF "const Version = \"${GITHUB_REF_NAME#v}\"" node/process.go ||
             { echo "$GITHUB_REF_NAME is not the Version of node/process.go" >&2; exit 1; }
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with:
           go-version: "1.27"
           check-latest: true
           cache: false # a release contains nothing that another run has compiled
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with:
           python-version-file: .python-version
       - run: scripts/package.sh "$RUNNER_TEMP/packages"
-      - uses: actions/upload-artifact@v5
+      - uses: actions/upload-artifact@v7
         with:
           name: packages
           path: ${{ runner.temp }}/packages
@@ -48,7 +48,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v6
+      - uses: actions/download-artifact@v8
         with:
           name: packages
           path: packages
