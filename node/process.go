@@ -8,7 +8,7 @@ import (
 )
 
 // Version is Parley's version, as recorded in reports and models and exchanged between agents.
-const Version = "0.7.0"
+const Version = "0.8.0"
 
 // Any program that can run a node reads Parquet within its memory limit, also before the node starts.
 func init() { columnar.MemoryLimit = sync.OnceValue(memory.Limit) }

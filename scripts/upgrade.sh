@@ -3,11 +3,11 @@
 # stream run: with the coordinator first, with it last, and with a Raft group. Fails if a job is lost, or mixes the
 # releases.
 #
-#   scripts/upgrade.sh [COMMIT|BINARY]      the earlier release; by default 536dfbeb, which is 0.6.0
+#   scripts/upgrade.sh [COMMIT|BINARY]      the earlier release; by default f878acb3, which is 0.7.0
 set -euo pipefail
 export CGO_ENABLED=0 # as in README, so that its compiled packages are reused
 
-from=${1:-536dfbeb}
+from=${1:-f878acb3}
 if [ -f "$from" ]; then
 	from=$(realpath "$from")
 fi

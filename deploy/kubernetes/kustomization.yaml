@@ -17,4 +17,4 @@ patches:
 images:
   - name: parley
     newName: parley
-    newTag: 0.7.0
+    newTag: 0.8.0

@@ -253,6 +253,7 @@ func TestInterruptedJobThatChanged(t *testing.T) {
 		{"0.4.0", "table.csv", "-0.73,", "-0.74,"},
 		{"0.5.0", "table.csv", "-0.73,", "-0.74,"},
 		{"0.6.0", "table.csv", "-0.73,", "-0.74,"},
+		{"0.7.0", "table.csv", "-0.73,", "-0.74,"},
 		{"0.1.0", "table.csv", "Oslo", "Bern"},
 		{"0.1.0", "out/job.json", `"epochs":8`, `"epochs":9`},
 	} {

@@ -41,11 +41,18 @@ func TestModelsOfTransform8PredictAsBefore(t *testing.T) {
 	checkStoredOutputs(t, "transform", "0.6.0", "lsi", "pca", "lda", "nmf")
 }
 
+// The models in testdata/0.7.0 have transform 9: see generate.py there. They read a marker among numbers.
+func TestModelsOfTransform9PredictAsBefore(t *testing.T) {
+	t.Parallel()
+	checkStoredPredictions(t, "0.7.0", "trees", "linear", "poisson", "additive", "fm", "network")
+	checkStoredOutputs(t, "transform", "0.7.0", "lsi", "pca", "lda", "nmf")
+}
+
 // TestBackupOfEarlierRelease restores a backup of each release from 0.5.0 on, and fetches its job with the model and the
 // typed events.
 func TestBackupOfEarlierRelease(t *testing.T) {
 	t.Parallel()
-	for _, release := range []string{"0.5.0", "0.6.0"} {
+	for _, release := range []string{"0.5.0", "0.6.0", "0.7.0"} {
 		t.Run(release, func(t *testing.T) { checkStoredBackup(t, "testdata/"+release+"/") })
 	}
 }

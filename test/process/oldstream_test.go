@@ -10,11 +10,19 @@ import (
 	"parley/internal/artifact"
 )
 
-// placeStoredStream unpacks the output of a stream that release 0.6.0 has written. Version 1 has learned 500 good rows,
+// placeStoredStream unpacks the output of a stream that a release has written. Version 1 has learned 500 good rows,
 // and version 2 another 1,500 with inverted labels. Version 3 is a rollback to version 1 that skips those, and version 4
 // has learned 400 more good rows. Each version has its checkpoint in out/rollback.
-func placeStoredStream(t *testing.T) clickStream {
-	return clickStream{placeArchive(t, "testdata/0.6.0/stream.zip")}
+func placeStoredStream(t *testing.T, release string) clickStream {
+	return clickStream{placeArchive(t, "testdata/"+release+"/stream.zip")}
+}
+
+// withStoredStreams runs a test for each release that has a stored stream.
+func withStoredStreams(t *testing.T, test func(t *testing.T, release string)) {
+	t.Parallel()
+	for _, release := range []string{"0.6.0", "0.7.0"} {
+		t.Run(release, func(t *testing.T) { test(t, release) })
+	}
 }
 
 // versionReport returns the report of a published version.
@@ -37,8 +45,11 @@ func (s clickStream) expectModel(of *artifact.Report) {
 
 // TestStoredStreamWithoutNewRows: the stream keeps its model, and publishes nothing.
 func TestStoredStreamWithoutNewRows(t *testing.T) {
-	t.Parallel()
-	s := placeStoredStream(t)
+	withStoredStreams(t, testStoredStreamWithoutNewRows)
+}
+
+func testStoredStreamWithoutNewRows(t *testing.T, release string) {
+	s := placeStoredStream(t, release)
 	last := s.versionReport(4)
 	if idle := s.train(); idle.Stream.Version != 4 || idle.Rows != 900 {
 		t.Errorf("%d rows, %+v", idle.Rows, idle.Stream)
@@ -52,9 +63,10 @@ func TestStoredStreamWithoutNewRows(t *testing.T) {
 }
 
 // TestStoredStreamContinues: the stream keeps its versions and its history, and learns only the rows that are new.
-func TestStoredStreamContinues(t *testing.T) {
-	t.Parallel()
-	s := placeStoredStream(t)
+func TestStoredStreamContinues(t *testing.T) { withStoredStreams(t, testStoredStreamContinues) }
+
+func testStoredStreamContinues(t *testing.T, release string) {
+	s := placeStoredStream(t, release)
 	last := s.versionReport(4)
 	s.add(4, 300, 2)
 	continued := s.train()
@@ -75,11 +87,12 @@ func TestStoredStreamContinues(t *testing.T) {
 }
 
 // TestStoredStreamRollsBack: each stored version is restored with its optimizer state and its position.
-func TestStoredStreamRollsBack(t *testing.T) {
-	t.Parallel()
+func TestStoredStreamRollsBack(t *testing.T) { withStoredStreams(t, testStoredStreamRollsBack) }
+
+func testStoredStreamRollsBack(t *testing.T, release string) {
 	// Only version 3 skips the inverted rows.
 	for version, rows := range map[int]int64{1: 2400, 2: 2400, 3: 900} {
-		s := placeStoredStream(t)
+		s := placeStoredStream(t, release)
 		if r := s.rollBack("--to", fmt.Sprint(version)); r.Version != 5 || r.OptimizerReset {
 			t.Errorf("to version %d: %+v", version, r)
 		}
@@ -94,7 +107,7 @@ func TestStoredStreamRollsBack(t *testing.T) {
 		// The release has learned the same rows from the same state.
 		loss, want := got.Metrics.Train["logloss"], s.versionReport(4).Metrics.Train["logloss"]
 		if !(math.Abs(loss/want-1) <= 0.01) {
-			t.Errorf("from version 3 on the loss is %v, and was %v in release 0.6.0", loss, want)
+			t.Errorf("from version 3 on the loss is %v, and was %v in that release", loss, want)
 		}
 	}
 }

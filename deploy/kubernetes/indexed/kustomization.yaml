@@ -10,7 +10,7 @@ generatorOptions:
 images:
   - name: parley
     newName: parley
-    newTag: 0.7.0
+    newTag: 0.8.0
 # The number of pods is set once, as the Job's completions.
 replacements:
   - source: {kind: Job, fieldPath: spec.completions}

@@ -10,4 +10,4 @@ generatorOptions:
 images:
   - name: parley
     newName: parley
-    newTag: 0.7.0
+    newTag: 0.8.0
