@@ -1,12 +1,15 @@
 package datashard
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/parquet-go/parquet-go"
 
 	"parley/internal/feature"
 	"parley/internal/feature/fitting"
@@ -91,6 +94,34 @@ func TestWhereFollowsDecimalCommas(t *testing.T) {
 	for where, want := range map[string]string{"rent < 1000": "[1 3] 2", "x > 1 and rent > 1000": "[2] 3", "x = '0,5'": "[1] 3"} {
 		if got, err := filtered(t, Source{Path: dir + "/a.csv", Format: "csv", Where: where}); got != want || err != nil {
 			t.Errorf("%s: %s, %v, want %s", where, got, err, want)
+		}
+	}
+}
+
+func TestWhereFollowsTheTypesOfFiles(t *testing.T) {
+	type row struct {
+		Y    float64 `parquet:"y"`
+		X    float32 `parquet:"x"`
+		Code string  `parquet:"code"`
+	}
+	var typed bytes.Buffer
+	if err := parquet.Write(&typed, []row{{1, 0.3, "199"}, {2, 4.1, "3"}}); err != nil {
+		t.Fatal(err)
+	}
+	dir := write(t, "a.parquet", typed.String(), "a.csv", "y,x,code\n1,0.3,199\n2,4.1,3\n",
+		"a.jsonl", `{"y":1,"x":0.3,"code":"199"}`+"\n"+`{"y":2,"x":4.1,"code":"3"}`)
+	const refused = "write a number without quotes"
+	for _, c := range []struct{ name, where, want string }{
+		{"a.parquet", "x >= 4.1", "[2] 1"},
+		{"a.parquet", "x in (0.3, 5)", "[1] 1"},
+		{"a.parquet", "code <= '20'", "[1] 1"},
+		{"a.jsonl", "code <= '20'", "[1] 1"},
+		{"a.jsonl", "x <= '20'", refused},
+		{"a.csv", "x <= '20'", refused},
+	} {
+		got, err := filtered(t, Source{Path: filepath.Join(dir, c.name), Where: c.where, Select: []string{"y", "x"}})
+		if !strings.Contains(fmt.Sprint(got, err), c.want) {
+			t.Errorf("%s where %s: %s, %v, want %s", c.name, c.where, got, err, c.want)
 		}
 	}
 }

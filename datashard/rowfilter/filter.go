@@ -66,8 +66,8 @@ type rowFilter struct {
 }
 
 // newRowFilter finds the columns of the condition among those of a file and its partition keys. Case is
-// ignored if no name matches exactly.
-func (wf *Filter) newRowFilter(file *location.File, columns []string) *rowFilter {
+// ignored if no name matches exactly. declared is as in condition.Notation.
+func (wf *Filter) newRowFilter(file *location.File, columns []string, declared map[string]condition.Kind) *rowFilter {
 	f := new(rowFilter)
 	all := slices.Concat(columns, file.AllKeys)
 	names := slices.Clone(wf.Where.Names)
@@ -90,14 +90,15 @@ func (wf *Filter) newRowFilter(file *location.File, columns []string) *rowFilter
 		f.fixed = append(f.fixed, value)
 	}
 	f.names = names
-	f.Matcher = wf.matcher(names, wf.Policy.Spec.Read)
+	f.Matcher = wf.matcher(names, wf.Policy.Spec.Read, declared)
 	return f
 }
 
 // matcher returns the Matcher of the condition for columns with these names and notations.
-func (wf *Filter) matcher(names []string, read map[string]cell.Reading) *condition.Matcher {
+func (wf *Filter) matcher(names []string, read map[string]cell.Reading,
+	declared map[string]condition.Kind) *condition.Matcher {
 	return wf.Where.Matcher(names, condition.Notation{Missing: wf.Policy.Spec.Missing, Read: read,
-		NoNull: wf.Stored.Quotes})
+		Declared: declared, NoNull: wf.Stored.Quotes})
 }
 
 // pass returns the rows of a batch that match, given its columns of want. Bad rows pass, so that they are

@@ -8,6 +8,7 @@ import (
 	"parley/datashard/location"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
+	"parley/internal/parse/condition"
 	"parley/internal/rows/table"
 )
 
@@ -22,7 +23,24 @@ type filteredTable struct {
 // Table returns a source with the rows of c that match. c is the content of the file.
 func (wf *Filter) Table(file *location.File, c columnar.Source) columnar.Source {
 	names := buffer.Map(c.Schema().Fields, func(f columnar.Field) string { return f.Name })
-	return &filteredTable{Source: c, filter: wf.newRowFilter(file, names), path: file.Path}
+	declared := map[string]condition.Kind{}
+	for _, f := range c.Schema().Fields {
+		if t, ok := columnar.ParseType(f.Type, ""); ok && !slices.Contains(c.Schema().Cells, f.Name) {
+			declared[f.Name] = DeclaredKind(t)
+		}
+	}
+	return &filteredTable{Source: c, filter: wf.newRowFilter(file, names, declared), path: file.Path}
+}
+
+// DeclaredKind returns the entry of condition.Notation.Declared for a column of a type.
+func DeclaredKind(t columnar.Type) condition.Kind {
+	switch {
+	case t.ID == columnar.FloatType && t.Bits == 32:
+		return condition.Float32
+	case t.ID == columnar.StringType, t.ID == columnar.BinaryType, t.ID == columnar.HexType:
+		return condition.Text
+	}
+	return ""
 }
 
 // CountsOf returns what the filter has found so far in a result of Table, and nothing for other sources.

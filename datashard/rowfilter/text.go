@@ -57,7 +57,7 @@ func (wf *Filter) Text(ctx context.Context, file *location.File, h *fileheader.H
 // prepareCSV returns the boundaries of the file's chunks, as CutQuoted does.
 func (t *textFilter) prepareCSV(ctx context.Context, file *location.File) (cuts []int64, err error) {
 	h := t.header
-	t.rowFilter = t.dataset.newRowFilter(file, h.AllColumns.Names)
+	t.rowFilter = t.dataset.newRowFilter(file, h.AllColumns.Names, nil)
 	if i := slices.Index(t.Has, false); i >= 0 && t.dataset.SingleFile { // checkFiltered checks several files
 		return nil, NoSuchColumnError(file.Path, t.dataset.Where.Names[i], h.AllColumns.Names)
 	}
@@ -76,8 +76,8 @@ func (t *textFilter) prepareJSON(file *location.File) {
 	fields := slices.DeleteFunc(slices.Clone(t.dataset.Where.Names), func(name string) bool {
 		return slices.Contains(file.AllKeys, name)
 	})
-	t.rowFilter = t.dataset.newRowFilter(file, fields)
-	t.jsonl = jsonl.Parser{Want: fields, Arrays: true}
+	t.rowFilter = t.dataset.newRowFilter(file, fields, nil)
+	t.jsonl = jsonl.Parser{Want: fields, Arrays: true, MarksPlain: true}
 	if t.dataset.Policy.MatchesNames {
 		t.jsonl.AnyCase = func(name string) bool { return !slices.Contains(t.header.Twins, name) }
 	}
@@ -132,7 +132,7 @@ func (t *textFilter) followDecimalCommas(text []byte) {
 		}
 	}
 	maps.Copy(read, t.dataset.Policy.Spec.Read)
-	t.Matcher = t.dataset.matcher(t.names, read)
+	t.Matcher = t.dataset.matcher(t.names, read, nil)
 }
 
 // copyChunk writes the rows of whole lines that match. w keeps its errors.

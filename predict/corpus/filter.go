@@ -8,6 +8,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"parley/datashard/rowfilter"
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/parse/condition"
@@ -37,6 +38,7 @@ func (s *Snapshot) Filter(text string) (*Filter, error) {
 		return nil, fmt.Errorf("where: %w", err)
 	}
 	f := &Filter{snapshot: s, cells: make([]table.Column, len(parsed.Names)), batch: -1}
+	declared := map[string]condition.Kind{}
 	for _, name := range parsed.Names {
 		at := slices.Index(s.Columns, name)
 		if at < 0 {
@@ -46,8 +48,11 @@ func (s *Snapshot) Filter(text string) (*Filter, error) {
 			return nil, s.notKept(name)
 		}
 		f.kept = append(f.kept, at)
+		if s.hasNull { // csv has no types, and those of its hits are only inferred
+			declared[name] = rowfilter.DeclaredKind(*s.types[at].Exact)
+		}
 	}
-	f.matcher = parsed.Matcher(parsed.Names, condition.Notation{NoNull: !s.hasNull, NoJob: true})
+	f.matcher = parsed.Matcher(parsed.Names, condition.Notation{Declared: declared, NoNull: !s.hasNull, NoJob: true})
 	return f, nil
 }
 
@@ -124,6 +129,7 @@ func (f *Filter) hashCells(row uint32) (hash uint64) {
 			content = buffer.View[byte](c.Times[at : at+1])
 		default:
 			content = c.Cell(at)
+			hash += uint64(linalg.OneIf(len(c.Plain) > 0 && c.Plain[at])) << 8 // the number 7 is not the string "7"
 		}
 		hash = xxh3.HashSeed(content, hash+uint64(c.Kind))
 	}

@@ -38,7 +38,9 @@ func (t Type) compared() condition.Kind {
 	switch t {
 	case Int, Long:
 		return condition.Exact
-	case Float, Double:
+	case Float:
+		return condition.Float32
+	case Double:
 		return condition.Float
 	case Text:
 		return condition.Text

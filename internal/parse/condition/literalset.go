@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"math"
 
-	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
 )
 
@@ -13,6 +12,7 @@ import (
 type literalSet struct {
 	texts   map[string]*literal
 	numbers map[float64]*literal
+	rounded map[float64]*literal // the numbers again, by toFloat32
 }
 
 // gatherLiterals takes the tests for equality of an IN list, and returns fewer with the same meaning: one for its strings,
@@ -20,7 +20,7 @@ type literalSet struct {
 func gatherLiterals(tests []*exprNode) (gathered []*exprNode) {
 	const exactIntegers = 1 << 53 // from here on, different integers round to the same float
 	texts := &literalSet{texts: map[string]*literal{}}
-	numbers := &literalSet{numbers: map[float64]*literal{}}
+	numbers := &literalSet{numbers: map[float64]*literal{}, rounded: map[float64]*literal{}}
 	for _, test := range tests {
 		l := test.literal
 		switch {
@@ -34,6 +34,7 @@ func gatherLiterals(tests []*exprNode) (gathered []*exprNode) {
 				test.others = numbers
 			}
 			numbers.numbers[l.near] = l
+			numbers.rounded[toFloat32(l.near)] = l
 		default:
 			gathered = append(gathered, test)
 		}
@@ -46,16 +47,18 @@ func gatherLiterals(tests []*exprNode) (gathered []*exprNode) {
 
 // literalFor returns the literal that a test compares a cell with: the one of its set that the cell may equal, or else
 // its own.
-func (m *Matcher) literalFor(n *exprNode, r cell.Reading, c *table.Column, row int) *literal {
+func (m *Matcher) literalFor(n *exprNode, column *matchedColumn, c *table.Column, row int) *literal {
 	var found *literal
 	switch {
 	case n.others == nil:
 	case n.others.texts != nil:
 		found = n.others.texts[string(m.cell(c, row))]
+	case c.Kind == table.Number && column.declared == Float32:
+		found = n.others.rounded[c.Numbers[row]]
 	case c.Kind == table.Number:
 		found = n.others.numbers[c.Numbers[row]]
 	default:
-		if x, ok := r.Number(bytes.TrimSpace(m.cell(c, row))); ok {
+		if x, ok := column.reading.Number(bytes.TrimSpace(m.cell(c, row))); ok {
 			found = n.others.numbers[x]
 		}
 	}

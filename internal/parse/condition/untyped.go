@@ -2,6 +2,7 @@ package condition
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -51,7 +52,7 @@ func untypedLiteral(t token) (l *literal, wrong string) {
 		return nil, "a number, a string in single quotes such as 'Oslo', true or false"
 	}
 	l = &literal{kind: Text, text: []byte(t.text)}
-	if _, isNumber := cell.AsNumber.Number(l.text); !isNumber {
+	if l.near, l.spellsNumber = cell.AsNumber.Number(l.text); !l.spellsNumber {
 		if at, isTime := cell.AsTime.Instant(l.text); isTime {
 			l.kind, l.at = Time, at
 		}
@@ -63,6 +64,8 @@ func untypedLiteral(t token) (l *literal, wrong string) {
 type Notation struct {
 	Missing []string                // further markers of missing values
 	Read    map[string]cell.Reading // formats of numbers and dates, by column
+	// Declared has Float32 and Text for the columns to which the file gives these types.
+	Declared map[string]Kind
 	// NoNull says that the file format has no null value. Markers such as NA then count as null, except in columns that
 	// the condition compares with a string.
 	NoNull bool
@@ -82,15 +85,18 @@ type Matcher struct {
 
 // matchedColumn is what a Matcher knows of one of the condition's columns.
 type matchedColumn struct {
-	name    string
-	reading cell.Reading
-	spelled bool // NA and the like are null
+	name     string
+	reading  cell.Reading
+	declared Kind // as in Notation
+	spelled  bool // NA and the like are null
 }
 
 // Matcher returns the Matcher for a file that calls the columns by these names.
 func (u *Untyped) Matcher(names []string, n Notation) *Matcher {
 	m := &Matcher{root: u.root, missing: n.Missing, noJob: n.NoJob}
-	m.columns = buffer.Map(names, func(name string) matchedColumn { return matchedColumn{name, n.Read[name], n.NoNull} })
+	m.columns = buffer.Map(names, func(name string) matchedColumn {
+		return matchedColumn{name: name, reading: n.Read[name], declared: n.Declared[name], spelled: n.NoNull}
+	})
 	u.root.outcome(func(n *exprNode) outcomeSet {
 		if n.kind == compare && n.literal.kind == Text {
 			m.columns[n.column].spelled = false
@@ -121,7 +127,7 @@ func (m *Matcher) leaf(n *exprNode, c *table.Column, row int) outcomeSet {
 		return isUnknown
 	}
 	ordered := n.signs != equal && n.signs != less|greater
-	sign, needed := m.sign(m.literalFor(n, column.reading, c, row), column.reading, c, row, ordered)
+	sign, needed := m.sign(m.literalFor(n, column, c, row), column, c, row, ordered)
 	if needed == "" {
 		return truth(n.signs&sign != 0)
 	}
@@ -147,12 +153,15 @@ func (m *Matcher) isMissing(c *table.Column, row int, spelled bool) bool {
 
 // sign compares a cell with a literal. If they are not comparable, needed describes what the cell should be, for an
 // error message. ordered is false if only equality is tested.
-func (m *Matcher) sign(l *literal, r cell.Reading, c *table.Column, row int, ordered bool) (sign outcomeSet, needed string) {
+func (m *Matcher) sign(l *literal, column *matchedColumn, c *table.Column, row int,
+	ordered bool) (sign outcomeSet, needed string) {
 	switch {
-	case l.kind == Exact || l.kind == Float:
-		return m.signOfNumber(l, r, c, row)
+	case l.kind.isNumber() && c.Kind == table.Number && column.declared == Float32:
+		return signOf(l.ofFloat32(c.Numbers[row])), ""
+	case l.kind.isNumber():
+		return m.signOfNumber(l, column.reading, c, row)
 	case l.kind == Time:
-		return m.signOfTime(l, r, c, row, ordered)
+		return m.signOfTime(l, column.reading, c, row, ordered)
 	case l.kind == Bool:
 		value, ok := booleans[strings.ToLower(string(m.cell(c, row)))]
 		if !ok {
@@ -162,7 +171,29 @@ func (m *Matcher) sign(l *literal, r cell.Reading, c *table.Column, row int, ord
 	case c.Kind == table.Time || c.Kind == table.Number && ordered:
 		return 0, "a string, as the condition needs: write a number without quotes, and a time as '2024-01-31 07:05:00'"
 	}
-	return signOf(bytes.Compare(m.cell(c, row), l.text)), ""
+	order := bytes.Compare(m.cell(c, row), l.text)
+	if ordered && column.reading != cell.AsCategory {
+		needed = m.checkOrder(order, l, column, c, row)
+	}
+	return signOf(order), needed
+}
+
+// checkOrder refuses to order a number as a string, by which 199 is less than '20'. A number of JSON is known to be one.
+// In other text it may be a code, so it is refused only if its order as a number is another. The result is as for sign.
+func (m *Matcher) checkOrder(order int, l *literal, column *matchedColumn, c *table.Column, row int) (needed string) {
+	isJSON := len(c.Plain) > 0
+	if isJSON && !c.Plain[row] || !isJSON && (column.declared == Text || !l.spellsNumber) {
+		return ""
+	}
+	x, isNumber := column.reading.Number(bytes.TrimSpace(c.Cell(row)))
+	const advice = "a string, as the condition needs: write a number without quotes"
+	switch {
+	case !isNumber, !isJSON && (order == cmp.Compare(x, l.near) || x == l.near && math.Abs(x) >= 1<<53):
+		return ""
+	case isJSON || m.noJob:
+		return advice
+	}
+	return advice + ", or set the column to category in data.read"
 }
 
 var booleans = map[string]string{"true": "true", "t": "true", "1": "true", "false": "false", "f": "false", "0": "false"}
@@ -180,9 +211,9 @@ func (m *Matcher) signOfNumber(l *literal, r cell.Reading, c *table.Column, row 
 	}
 	switch {
 	case !ok && m.noJob:
-		return 0, "a number, as the condition needs: correct it, or compare with a string in single quotes"
+		return 0, "a number, as the condition needs: correct it, or leave its row out with a test such as != 'unknown'"
 	case !ok:
-		return 0, "a number, as the condition needs: correct it, add it to data.missing, set the column's format in data.read, or compare with a string in single quotes"
+		return 0, "a number, as the condition needs: correct it, add it to data.missing, or set the column's format in data.read. To compare strings, write one in single quotes"
 	case x < l.near:
 		return less, ""
 	case x > l.near:
