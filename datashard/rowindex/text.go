@@ -16,6 +16,7 @@ import (
 	"parley/datashard/rowhash"
 	"parley/datashard/spool"
 	"parley/internal/linalg/parallel"
+	"parley/internal/param"
 	"parley/internal/plan"
 )
 
@@ -113,6 +114,11 @@ func (t *textScan) add(c *Chunk, quoted bool) error {
 	s := &t.split.Scan
 	if c.lines.TooLong {
 		return t.tooLong(c, quoted)
+	}
+	// Each chunk is read on its own, so they only meet while the file stays the same.
+	if t.offset > 0 && len(c.lines.Text) > 0 && c.lines.Offset != t.offset {
+		return param.Errorf(param.Corrupt, "%s: has changed while it was read: write a new file and rename it, "+
+			"instead of changing it in place", t.split.Data.Path)
 	}
 	if c.quotes && !quoted {
 		return errQuotes
