@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -139,7 +140,7 @@ func unknownCommand(c *cobra.Command, name string) error {
 func exactArgs(names ...string) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {
 		if len(args) == len(names) {
-			return nil
+			return refuseEmptyArg(args, strings.Join(names, " and "))
 		}
 		if len(names) == 0 {
 			return fmt.Errorf("unexpected argument %q: this command takes no arguments", args[0])
@@ -154,8 +155,17 @@ func atLeastOneArg(what string) cobra.PositionalArgs {
 		if len(args) == 0 {
 			return errors.New("expected " + what)
 		}
-		return nil
+		return refuseEmptyArg(args, what)
 	}
+}
+
+// refuseEmptyArg refuses what a script passes for a variable that a failed command has left empty. As a job ID it would
+// stand for any job, and as a path for the working directory.
+func refuseEmptyArg(args []string, expected string) error {
+	if i := slices.Index(args, ""); i >= 0 {
+		return fmt.Errorf("argument %d is empty: expected %s", i+1, expected)
+	}
+	return nil
 }
 
 // argsAccepted is the annotation of a command whose arguments and flags cobra has accepted. Later errors are not usage

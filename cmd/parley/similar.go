@@ -82,6 +82,8 @@ func (o *similarOptions) checkArgs(c *cobra.Command, args []string) error {
 		return exactArgs("MODEL", "CORPUS")(c, args)
 	case o.queriesFormat != "":
 		return exit.Usagef("--queries-format needs --queries")
+	case len(args) == 3: // an empty query is a text like any other
+		return exactArgs("MODEL", "CORPUS")(c, args[:2])
 	}
 	return exactArgs("MODEL", "CORPUS", "QUERY")(c, args)
 }
