@@ -76,10 +76,8 @@ func (f *scoreFlags) fitFormat(scorer *predict.Scorer) error {
 		named, _ := f.namedFormat(name) // chooseFormat has checked it
 		return f.chooseTable(named, compression)
 	}
-	if compression != "" {
-		warnf("--out %s gets plain text, since only a table is compressed: add --out-format csv for that", f.out)
-	}
-	return nil
+	f.Compression = compression
+	return f.checkCompression()
 }
 
 // outName returns the name of the output in lower case and without the extension of a compression, and that extension.
@@ -126,6 +124,13 @@ func (f *scoreFlags) namedFormat(name string) (string, error) {
 	return "", nil
 }
 
+func (f *scoreFlags) checkCompression() error {
+	if f.Compression == ".bz2" || f.Compression != "" && isBinaryFormat(f.Format) {
+		return fmt.Errorf("--out %s: only text can be compressed, as .gz or .zst: remove %s from the name", f.out, f.Compression)
+	}
+	return nil
+}
+
 // checkFormat rejects a format that does not fit the other flags. named is the result of namedFormat.
 func (f *scoreFlags) checkFormat(named string) error {
 	switch matrix := f.Format == scoring.NumPy; {
@@ -135,14 +140,11 @@ func (f *scoreFlags) checkFormat(named string) error {
 		return fmt.Errorf("--out-format %s contradicts the extension of --out %s: omit the flag", f.Format, f.out)
 	case f.JSON && f.Format != "jsonl":
 		return fmt.Errorf("--json contradicts the output format %s: omit the flag, or write a .jsonl file", f.Format)
-	case f.Compression == ".bz2" || f.Compression != "" && isBinaryFormat(f.Format):
-		return fmt.Errorf("--out %s: only csv, tsv and jsonl can be compressed, as .gz or .zst: remove %s from the name",
-			f.out, f.Compression)
 	case matrix && f.Directory:
 		return fmt.Errorf("--out %s is a directory, but npy is a single file: give a name that ends in .npy", f.out)
 	case matrix && len(f.rows.Keep) > 0:
 		return errors.New("--keep: an .npy file holds only the vectors, in the order of the input: " +
 			"omit the flag, or write a .parquet file with --vector-column")
 	}
-	return nil
+	return f.checkCompression()
 }

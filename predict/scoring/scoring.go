@@ -46,7 +46,7 @@ const maxExplain = 1000
 // Options say what is written.
 type Options struct {
 	Format      string // Lines, NumPy, or one of TableFormats
-	Compression string // of a text table: .gz, .zst or nothing
+	Compression string // of text: .gz, .zst or nothing
 	Directory   bool   // the output is a directory of parts
 	JSON        bool   // Lines are JSON
 	// ForPeople is for text on a terminal: classes have their names in the data, and large numbers no exponent.
