@@ -55,8 +55,20 @@ func (s *Scorer) Start(ctx context.Context) error {
 	if err := s.CheckExec(); err != nil || s.program == nil {
 		return err
 	}
-	return s.program.Start(ctx)
+	if err := s.program.Start(ctx); err != nil {
+		return StartError{err}
+	}
+	return nil
 }
+
+// StartError is the error of a model whose code does not start. Its message may quote that code.
+type StartError struct{ Err error }
+
+// Error returns the message of the cause.
+func (e StartError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the cause.
+func (e StartError) Unwrap() error { return e.Err }
 
 // Loss returns the mean loss of one batch of good rows, as the model's own code computes it in eval mode. seed seeds the
 // random numbers that the code may draw. Output must be Named.

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"parley/internal/feature"
 	"parley/internal/parse/decimal"
@@ -125,8 +126,8 @@ func (r *RowEncoder) setRequest(name []byte, c Cell) {
 		return
 	}
 	r.appendText(c.Text) // so that the text counts towards the size limits of rows and batches
-	if field >= NewItemsField && field.isList() && !r.requests.row.listed[field] && r.joinsItems(c.Text) {
-		r.Reject(`%q is the single unknown item %s: give several items as a list, as in ["a", "b"]`, field, table.Quote(c.Text))
+	if field.isList() && field != WeightsField && r.joinsItems(c.Text, r.requests.row.listed[field]) {
+		r.Reject(`%q has the single unknown item %s: give several items as a list, as in ["a", "b"]`, field, table.Quote(c.Text))
 	}
 	r.SetRequest(field, c)
 	if field >= NewItemsField && r.requests.row.named[field] == MaxListItems+1 {
@@ -134,12 +135,38 @@ func (r *RowEncoder) setRequest(name []byte, c Cell) {
 	}
 }
 
-// joinsItems reports whether a text is no item, but has known ones between commas, as the command line takes them.
-func (r *RowEncoder) joinsItems(text []byte) bool {
+// joinsItems reports whether a text is no item, but a list of them, as JSON, Python, SQL or the command line write one.
+// The elements of a real list may be new items with any name, such as "Dune, Part Two", so they need more evidence.
+func (r *RowEncoder) joinsItems(text []byte, isElement bool) bool {
+	const separators = ",;|"
 	e := r.schema.events
-	known := func(id []byte) bool { return e.Items.Find(e.ID(bytes.TrimSpace(id))) >= 0 }
-	parts := bytes.Split(text, []byte{','})
-	return len(parts) > 1 && !known(text) && slices.ContainsFunc(parts, known)
+	known := func(id []byte) bool { return e.Items.Find(e.ID(bytes.Trim(id, ` "'`))) >= 0 }
+	unknown := func(id []byte) bool { return !known(id) }
+	if !bytes.ContainsAny(text, separators+"[{( \t\n") || e.Items.Find(e.ID(text)) >= 0 {
+		return false
+	}
+	inner, bracketed := cutBrackets(bytes.TrimSpace(text))
+	parts := bytes.FieldsFunc(inner, func(c rune) bool { return strings.ContainsRune(separators, c) })
+	words := bytes.Fields(inner)
+	switch {
+	case bracketed:
+		return bytes.IndexAny(inner, `"'`) == 0 || slices.ContainsFunc(slices.Concat(parts, words), known)
+	case len(parts) > 1 && isElement:
+		return !slices.ContainsFunc(parts, unknown)
+	case len(parts) > 1:
+		return slices.ContainsFunc(parts, known)
+	}
+	return !isElement && len(words) > 1 && !slices.ContainsFunc(words, unknown)
+}
+
+// cutBrackets returns a text without the brackets around it, and whether it had any.
+func cutBrackets(text []byte) (inner []byte, found bool) {
+	for _, pair := range []string{"[]", "{}", "()"} {
+		if last := len(text) - 1; last > 0 && text[0] == pair[0] && text[last] == pair[1] {
+			return text[1:last], true
+		}
+	}
+	return text, false
 }
 
 // SetRequest is Set for a model that recommends, without any limits on sizes. For a list it adds one value, and an

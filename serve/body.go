@@ -15,7 +15,7 @@ import (
 
 const (
 	freeBytes     = 8 << 10   // calls up to this size are not counted: the connection limit bounds them
-	smallBytes    = 32 << 10  // calls with a body up to this size never queue
+	smallBytes    = 32 << 10  // calls with a body up to this size never queue, unless they ask for long lists
 	keptBytes     = 256 << 10 // buffers up to this size are reused
 	largeBytes    = 1 << 20   // calls above this size are large
 	reservedBytes = 64 << 20  // the extra budget that large calls cannot use
@@ -50,7 +50,7 @@ func (c *call) reserve(bytes int) error {
 func (c *call) readBody(q *http.Request) error {
 	limits := &c.server.config.Limits
 	if q.ContentLength > int64(limits.Body) {
-		return c.tooLarge("body")
+		return c.tooLarge("body", fewerRows)
 	}
 	from, err := decompress(q)
 	for err == nil && len(c.body) <= limits.Body {
@@ -64,7 +64,7 @@ func (c *call) readBody(q *http.Request) error {
 	}
 	switch {
 	case len(c.body) > limits.Body:
-		return c.tooLarge("body")
+		return c.tooLarge("body", fewerRows)
 	case err == io.EOF:
 		return nil
 	case errors.Is(err, os.ErrDeadlineExceeded):
@@ -86,8 +86,10 @@ func (c *call) growBody(announced int) error {
 	return nil
 }
 
-func (c *call) tooLarge(what string) error {
-	return httpErrorf(http.StatusRequestEntityTooLarge, "the %s exceeds %d bytes (--max-body): send fewer rows per request", what, c.server.config.Limits.Body)
+const fewerRows = "send fewer rows per request"
+
+func (c *call) tooLarge(what, advice string) error {
+	return httpErrorf(http.StatusRequestEntityTooLarge, "the %s exceeds %d bytes (--max-body): %s", what, c.server.config.Limits.Body, advice)
 }
 
 func decompress(q *http.Request) (io.Reader, error) {

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,6 +37,7 @@ type call struct {
 	includeSeen bool
 	where       *corpus.Filter // what similar documents must meet; nil for nothing
 	interval    float64        // the coverage of prediction intervals, or 0 for none
+	misplaced   error          // about a parameter that is not where it would take effect
 	warnings    []string       // about the unknown names in the request
 	mistakes    []string       // the warnings that suggest a correction; the response body repeats them
 	contentType []string
@@ -125,9 +127,12 @@ func (c *call) process(w http.ResponseWriter, q *http.Request, read requestParse
 	if err == nil {
 		err = read(c, q)
 	}
+	err = cmp.Or(err, c.misplaced)
 	var id string
 	if c.server.recorder != nil { // a failed request gets its id back too
-		id = identifyRequest(w, q, c.inferenceID)
+		var invalid error
+		id, invalid = identifyRequest(w, q, c.inferenceID)
+		err = cmp.Or(err, invalid)
 	}
 	if err != nil {
 		return err
@@ -171,10 +176,11 @@ func (c *call) answerBatch(features *batch.CSR) error {
 // semaphore returns the semaphore that limits concurrent calls of this size, and with it their memory. It is nil for a
 // small call.
 func (c *call) semaphore() chan struct{} {
-	switch small := len(c.body) <= smallBytes; {
-	case c.heavy, len(c.body) > largeBytes, !small && (c.hasOutput(similar) || c.hasOutput(explanation) || c.hasOutput(recommendations)):
+	small := len(c.body) <= smallBytes
+	switch {
+	case c.heavy, len(c.body) > largeBytes, !small && c.lists():
 		return c.server.heavy
-	case small:
+	case small && (!c.lists() || len(c.body)*c.top <= smallBytes*defaultTop):
 		return nil
 	}
 	return c.server.medium
@@ -184,8 +190,8 @@ func (c *call) semaphore() chan struct{} {
 func (c *call) run(each func(*call, *batch.CSR) error, live bool) error {
 	c.sink.Model, c.sink.Rows, c.each = c.version.Model, c.version.Rows(), each
 	defer c.sink.Rows.Release()
-	if live && c.version.Corpus != nil {
-		c.sink.Rows.OnIgnored = c.noteIgnored
+	if live && c.hasOutput(similar) {
+		c.sink.Rows.OnIgnored = c.refuseFilterField
 	}
 	if err := c.source(&c.sink); err != nil {
 		return err

@@ -134,7 +134,7 @@ func BenchmarkRequest(b *testing.B) {
 			b.Run(fmt.Sprintf("%s/rows=%d", name, rows), func(b *testing.B) {
 				text := many(row, rows)
 				body, w := strings.NewReader(text), &discarded{Writer: io.Discard, header: http.Header{}}
-				q := httptest.NewRequest(http.MethodPost, "/v1/models/clicks:predict", body)
+				q := httptest.NewRequest(http.MethodPost, "http://localhost/v1/models/clicks:predict", body)
 				b.ReportAllocs()
 				for b.Loop() {
 					body.Reset(text)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -75,13 +74,11 @@ func (s *Server) followCorpus(ctx context.Context, m *servedModel) {
 		return
 	}
 	old := next.documents
-	bounded, cancel := context.WithTimeout(ctx, loadTimeout)
-	defer cancel()
-	err := next.readCorpus(bounded)
+	log := s.config.Logger.With("model", m.name, "corpus", next.Corpus.String())
+	err := s.attempt(ctx, log, m.corpus.metrics.stale, next.readCorpus)
 	if ctx.Err() != nil {
 		return
 	}
-	log := s.config.Logger.With("model", m.name, "corpus", next.Corpus.String())
 	if err != nil {
 		why := err.Error()
 		if before := m.corpus.refused.Swap(&why); before == nil || *before != why {
@@ -150,12 +147,10 @@ func (c *call) readWhere(parameters jsonl.Cursor) (err error) {
 	return err
 }
 
-// noteIgnored warns if a name that has no effect, in a row or beside the rows, is that of the filter.
-func (c *call) noteIgnored(name []byte) {
-	const text = `"where" is not among the parameters, and so was ignored: put it beside "top"`
-	if string(name) == whereParameter && c.version.Corpus != nil && !slices.Contains(c.warnings, text) {
-		c.warnings = append(c.warnings, text)
-		c.mistakes = append(c.mistakes, text)
+// refuseFilterField refuses a search whose rows have the filter as a field, which the model does not read.
+func (c *call) refuseFilterField(name []byte) {
+	if string(name) == whereParameter {
+		c.sink.Rows.Reject(`%q is not a field of a row: put it among the parameters, beside "top"`, whereParameter)
 	}
 }
 
@@ -174,5 +169,9 @@ func (c *call) search(features *batch.CSR, row int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.version.documents.AppendHits(nil, hits)
+	text, err := c.version.documents.AppendHits(nil, hits, c.server.config.Limits.Body)
+	if errors.Is(err, corpus.ErrTooLong) {
+		return nil, c.responseTooLarge()
+	}
+	return text, err
 }

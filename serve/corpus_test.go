@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -88,12 +89,47 @@ func TestBadFilters(t *testing.T) {
 	const unused = `{"instances": ["moon"], "params": {"where": "year > 1"}}`
 	s.expect(400, "where filters only the output similar", "/invocations", unused)
 	newTested(t).expect(400, "where filters only the output similar", "/v1/models/news:predict", unused)
-	const misplaced = "is not among the parameters"
-	s.expect(200, misplaced, "/invocations", `{"instances": ["moon"], "where": "year > 1"}`)
-	s.expect(200, misplaced, "/invocations", `{"instances": [{"text": "moon", "where": "year > 1"}], "signature_name": "similar"}`)
-	s.expect(200, misplaced, "/invocations", `[{"text": "moon"}, {"text": "ice", "wh\u0065re" : "year > 1"}]`)
-	if w := s.ask("/invocations", `["moon \"where\": ice"]`); w.Code != 200 || strings.Contains(w.Body.String(), misplaced) {
-		t.Errorf("a text about where: %d %s", w.Code, w.Body)
+}
+
+func TestMisplacedFiltersAreRefused(t *testing.T) {
+	s, _, _ := searching(t)
+	const where, infer = `"where": "year > 1"`, "/v2/models/news/infer"
+	const input = `{"inputs": [{"name": "text", "datatype": "BYTES", "shape": [1], "data": ["moon"]`
+	for _, c := range []struct{ path, body, want string }{
+		{"/invocations", `{"instances": ["moon"], ` + where + `}`, "no effect beside the rows"},
+		{"/invocations", `{"instances": ["moon"], "parameters": {` + where + `}}`, `no effect in \"parameters\" beside`},
+		{"/invocations", `{"instances": [{"text": "moon", ` + where + `}], "signature_name": "similar"}`, "not a field of a row"},
+		{"/invocations", `{"instances": ["ice", {"text": "ice", "wh\u0065re": "a"}], "signature_name": "similar"}`, "row 2:"},
+		{infer, input + `}], "params": {` + where + `}}`, `no effect in \"params\" beside`},
+		{infer, input + `}], "outputs": [{"name": "similar", "parameters": {` + where + `}}]}`, "in an output"},
+		{infer, input + `}], "outputs": [{"name": "similar", "parameters": {"top": 2}}]}`, "in an output"},
+		{infer, input + `}], "outputs": [{"name": "similar", ` + where + `}]}`, "in an output"},
+		{infer, input + `, "parameters": {` + where + `}}], "outputs": [{"name": "similar"}]}`, "in an input"},
+	} {
+		s.expect(400, c.want, c.path, c.body)
+	}
+	s.expect(200, "moon-1", infer, input+`}], "outputs": [{"name": "similar", "parameters": {"binary_data": false}}]}`)
+	s.expect(200, "predictions", "/invocations", `[{"text": "moon", `+where+`}]`) // a further field, like any other
+}
+
+// The response is refused before much more than its limit has been built, whether it has many rows or long hits.
+func TestLargeSearchResponse(t *testing.T) {
+	s, path, _ := searching(t)
+	s.config.Limits.Body = 256 << 10
+	for rows, length := range map[int]int{256: 100, 1: 20_000} {
+		document := `{"id": "` + strings.Repeat("a", length) + `", "year": 1, "text": "moon"}` + "\n"
+		if err := os.WriteFile(path, []byte(strings.Repeat(document, 1000)), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		s.followCorpus(t.Context(), s.models[0])
+		body := `{"instances": [` + strings.Repeat(`"moon",`, rows-1) + `"moon"], "params": {"similar": true, "top": 1000}}`
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		s.expect(413, "lower top", "/invocations", body)
+		runtime.ReadMemStats(&after)
+		if allocated := after.TotalAlloc - before.TotalAlloc; allocated > 16<<20 {
+			t.Errorf("%d rows have taken %d bytes", rows, allocated)
+		}
 	}
 }
 

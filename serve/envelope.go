@@ -23,7 +23,7 @@ func (c *call) readEnvelope() (*envelope, error) {
 	e := &envelope{signature: prediction}
 	whole, err := jsonl.Check(c.text(), func(key []byte, value jsonl.Cursor) {
 		if !e.member(key, value) {
-			c.warnUnknown("key", string(key), envelopeKeys)
+			c.unknownKey(string(key), value, envelopeKeys)
 		}
 	})
 	switch {
@@ -33,9 +33,6 @@ func (c *call) readEnvelope() (*envelope, error) {
 		e.source = decode.Instances(whole)
 	case e.sources != 1:
 		return nil, errors.New(`the body must have exactly one of "instances", "inputs", "dataframe_split" and "dataframe_records", as in {"instances": [{"age": 31}]}`)
-	}
-	if err := c.refuseRowFields(whole); err != nil {
-		return nil, err
 	}
 	for _, s := range signatures[1:] {
 		if wanted, err := readBool(e.params, string(s)); err != nil {

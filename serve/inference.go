@@ -29,7 +29,7 @@ func inference(c *call, q *http.Request) error {
 		text, binary = c.body[:n+1], c.body[n+1:]
 	}
 	var request struct{ id, inputs, outputs, parameters jsonl.Cursor }
-	whole, err := jsonl.Check(text, func(key []byte, value jsonl.Cursor) {
+	_, err := jsonl.Check(text, func(key []byte, value jsonl.Cursor) {
 		switch string(key) {
 		case "id":
 			request.id = value
@@ -40,17 +40,28 @@ func inference(c *call, q *http.Request) error {
 		case "parameters":
 			request.parameters = value
 		default:
-			c.warnUnknown("key", string(key), inferenceKeys)
+			c.unknownKey(string(key), value, inferenceKeys)
 		}
 	})
 	if err != nil {
 		return err
 	}
-	if err := c.refuseRowFields(whole); err != nil {
-		return err
+	c.checkTensors(request.outputs, "in an output")
+	if c.version.Corpus != nil || c.version.Output == predict.Items { // it takes another pass, and only these have filters
+		c.checkTensors(request.inputs, "in an input")
 	}
 	c.source = decode.Tensors(request.inputs, binary)
 	return errors.Join(c.readParameters(request.parameters, clientParameters), c.addTensorOutputs(request.id.String(), c.version.outputNames(request.outputs)))
+}
+
+// checkTensors refuses the request's parameters among those that each input and output may have.
+func (c *call) checkTensors(tensors jsonl.Cursor, place string) {
+	if tensors.Peek() != '[' {
+		return
+	}
+	for tensors.Enter(); tensors.More(); tensors.Skip() {
+		c.checkMembers(tensors, place)
+	}
 }
 
 var inferenceKeys = []string{"id", "inputs", "outputs", "parameters", "model_name", "model_version"}
@@ -72,9 +83,6 @@ func (v *version) outputNames(c jsonl.Cursor) (wanted []signature) {
 	}
 	return buffer.Map(v.outputTensors(prediction), func(t tensor) signature { return signature(t.Name) })
 }
-
-// maxIDBytes bounds the ID of a request, which the response echoes.
-const maxIDBytes = 1024
 
 // addTensorOutputs adds an output for each signature. Together they form the response body.
 func (c *call) addTensorOutputs(id string, wanted []signature) error {

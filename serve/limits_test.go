@@ -100,7 +100,7 @@ func dial(t *testing.T, address string) *client {
 // post announces a body of some length, and sends the text as its beginning.
 func (c *client) post(length int, headers, text string) *client {
 	c.t.Helper()
-	if _, err := fmt.Fprintf(c, "POST %s HTTP/1.1\r\nHost: test\r\nContent-Length: %d\r\n%s\r\n%s", homes, length, headers, text); err != nil {
+	if _, err := fmt.Fprintf(c, "POST %s HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n%s\r\n%s", homes, length, headers, text); err != nil {
 		c.t.Fatal(err)
 	}
 	return c

@@ -30,6 +30,8 @@ const lowerBound, upperBound signature = "lower", "upper"
 
 func (s signature) isBound() bool { return s == lowerBound || s == upperBound }
 
+func (s signature) isList() bool { return s == similar || s == explanation || s == recommendations }
+
 var signatures = [...]signature{prediction, probabilities, class, similar, explanation, recommendations}
 
 // signatureNames are the names of the signatures other than the default.
@@ -122,21 +124,12 @@ func (c *call) hasOutput(s signature) bool {
 }
 
 // write appends the results of a batch to all outputs.
-func (c *call) write(features *batch.CSR) (err error) {
+func (c *call) write(features *batch.CSR) error {
 	c.scores.NoExponent, c.scores.Interval = true, c.interval
-	size := 0
 	for i := range c.outputs {
-		o := &c.outputs[i]
-		for row := 0; row < c.scores.Rows && err == nil; row++ {
-			err = c.writeRow(o, features, row)
+		if err := c.writeOutput(&c.outputs[i], features); err != nil {
+			return err
 		}
-		size += len(o.text)
-	}
-	if err != nil {
-		return err
-	}
-	if size > c.server.config.Limits.Body {
-		return c.tooLarge("response")
 	}
 	if c.model.shadow != nil {
 		c.recorded.add(&c.scores)
@@ -144,9 +137,45 @@ func (c *call) write(features *batch.CSR) (err error) {
 	return c.reserve(c.bytes())
 }
 
+// writeOutput appends the results of a batch to one output. It checks the limits after each row, since the result of a
+// row may be a million times as long as the row.
+func (c *call) writeOutput(o *output, features *batch.CSR) error {
+	limit := c.server.config.Limits.Body + len(o.text)
+	for i := range c.outputs {
+		limit -= len(c.outputs[i].text)
+	}
+	for row := range c.scores.Rows {
+		capacity := cap(o.text)
+		err := c.writeRow(o, features, row)
+		switch {
+		case err != nil:
+		case len(o.text) > limit:
+			err = c.responseTooLarge()
+		case cap(o.text) > capacity:
+			err = c.reserve(c.bytes())
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *call) responseTooLarge() error {
+	if c.lists() {
+		return c.tooLarge("response", "send fewer rows per request, or lower top")
+	}
+	return c.tooLarge("response", fewerRows)
+}
+
+// lists reports whether an output has up to top results for each row.
+func (c *call) lists() bool {
+	return slices.ContainsFunc(c.outputs, func(o output) bool { return o.signature.isList() })
+}
+
 func (c *call) writeRow(o *output, features *batch.CSR, row int) error {
 	s, begin, vector := &c.scores, len(o.text), c.version.Output == predict.Vector
-	listed := o.signature == similar || o.signature == explanation || o.signature == recommendations
+	listed := o.signature.isList()
 	switch {
 	case listed:
 		text, err := c.list(o.signature, features, row)

@@ -78,7 +78,10 @@ func (s *Server) catalog() any {
 func (w *reloadingModel) info() *modelInfo {
 	v := w.current.Load()
 	a := &modelInfo{Kind: v.Stored.Kind, Version: v.number, Since: v.since, SHA256: v.Stored.SHA256(), Answers: v.DescribeOutput(), Classes: v.Classes,
-		Outputs: v.Outputs, Published: v.Published, Order: v.Order(), Signatures: v.signatures(), Refused: w.rejected.Load()}
+		Outputs: v.Outputs, Published: v.Published, Order: v.Order(), Signatures: v.signatures()}
+	if why := w.rejected.Load(); why != nil {
+		a.Refused = &why.shown
+	}
 	baseline := baselineOf(v.Stored)
 	for _, in := range v.Inputs {
 		a.Inputs = append(a.Inputs, inputInfo{in, in.Known, typicalValue(in, baseline[in.Name])})

@@ -31,9 +31,6 @@ const (
 // readParameters reads the request parameters that are common to all APIs, and warns of unknown ones. others are
 // further names that the caller's API accepts.
 func (c *call) readParameters(parameters jsonl.Cursor, others []string) (err error) {
-	if err := c.refuseRowFields(parameters); err != nil {
-		return err
-	}
 	if text := parameters.Member(topParameter).String(); text != "" {
 		if c.top, err = strconv.Atoi(text); err != nil || c.top < 1 || c.top > maxTop {
 			return fmt.Errorf("top is %.20s: give an integer from 1 to %d", text, maxTop)
@@ -66,29 +63,57 @@ func (c *call) readParameters(parameters jsonl.Cursor, others []string) (err err
 	}
 	for parameters.Enter(); parameters.More(); parameters.Skip() {
 		if name := string(parameters.Key()); !slices.Contains(known, name) {
+			c.checkPlace(name, parameters, amongParameters)
 			c.warnUnknown("parameter", name, known)
 		}
 	}
 	return err
 }
 
-// refuseRowFields returns an error if an object beside the rows has a field of a row that asks for recommendations. A
-// mere warning would let a client recommend what it means to exclude.
-func (c *call) refuseRowFields(object jsonl.Cursor) error {
-	if c.version.Output != predict.Items || object.Peek() != '{' {
-		return nil
+// amongParameters is the place of the request's parameters, for checkPlace.
+const amongParameters = "among the parameters"
+
+// unknownKey handles a member of the body that its API does not have.
+func (c *call) unknownKey(name string, value jsonl.Cursor, known []string) {
+	c.checkPlace(name, value, "beside the rows")
+	c.warnUnknown("key", name, known)
+}
+
+// checkPlace fails the request if a member has no effect in its place, but would change the answer in another. The client
+// would take that for the answer to its question, as with a filter that was never applied.
+func (c *call) checkPlace(name string, value jsonl.Cursor, place string) {
+	if c.misplaced != nil || value.Peek() == 'n' || value.Peek() == 'f' { // null and false are like no value
+		return
+	}
+	recommends := c.version.Output == predict.Items
+	var advice string
+	switch {
+	case name == "params" || name == "parameters":
+		c.checkMembers(value, fmt.Sprintf("in %q %s", name, place))
+	case recommends && name == predict.ItemsField.String() && value.Peek() == '[':
+		advice = fmt.Sprintf("to limit the candidates, put %q in each row", predict.CandidatesField)
+	case recommends && predict.IsRuleField(name):
+		advice = "put it in each row, or send it as an input tensor"
+	case slices.Contains(signatureNames, name):
+		advice = fmt.Sprintf(`request it with "params": {%q: true}, or in the Open Inference Protocol with `+
+			`"outputs": [{"name": %[1]q}]`, name)
+	case place == amongParameters:
+	case name == topParameter, name == whereParameter, name == intervalParameter, recommends && name == includeSeenParameter:
+		advice = `put it in the request's "params", or in the Open Inference Protocol in its "parameters"`
+	}
+	if advice != "" {
+		c.misplaced = fmt.Errorf("%q has no effect %s: %s", name, place, advice)
+	}
+}
+
+// checkMembers is checkPlace for all members of an object. It ignores other values.
+func (c *call) checkMembers(object jsonl.Cursor, place string) {
+	if object.Peek() != '{' {
+		return
 	}
 	for object.Enter(); object.More(); object.Skip() {
-		switch name := string(object.Key()); {
-		case name == predict.ItemsField.String() && object.Peek() == '[':
-			return fmt.Errorf("%q is not a parameter: to limit the candidates, put %q in each row",
-				name, predict.CandidatesField)
-		case predict.IsRuleField(name) && object.Peek() != 'n': // null is like no value
-			return fmt.Errorf("%q is not a parameter of the request: put it in each row, or send it as an "+
-				"input tensor", name)
-		}
+		c.checkPlace(string(object.Key()), object, place)
 	}
-	return nil
 }
 
 // readBool reads a parameter that is false if it is absent.
@@ -103,10 +128,6 @@ func readBool(parameters jsonl.Cursor, name string) (bool, error) {
 // warnUnknown notes a name that has no effect. It is no error, since clients and proxies add names of their own.
 func (c *call) warnUnknown(what, name string, known []string) {
 	const most, longest = 5, 40
-	if name == whereParameter && c.version.Corpus != nil {
-		c.noteIgnored([]byte(name))
-		return
-	}
 	if len(c.warnings) >= most {
 		return
 	}
@@ -119,8 +140,6 @@ func (c *call) warnUnknown(what, name string, known []string) {
 		advice = fmt.Sprintf("did you mean %q?", meant)
 	case name == includeSeenParameter && c.version.Output != predict.Items:
 		advice = "it applies only to models that recommend"
-	case name == topParameter || name == intervalParameter || name == includeSeenParameter:
-		advice = "put it among the parameters"
 	case output != "" && slices.Contains(known, "outputs"), output != "" && what == "parameter":
 		advice = fmt.Sprintf(`request it with "outputs": [{"name": %q}]`, output)
 	case output != "":
@@ -149,8 +168,7 @@ func closest(name string, known []string) (best string) {
 // jsonEnd ends a response that is a JSON object.
 const jsonEnd = "}\n"
 
-// withMistakes adds the likely mistakes to the last part of a response, if that is a JSON object. Some are known only
-// once the rows have been read.
+// withMistakes adds the likely mistakes to the last part of a response, if that is a JSON object.
 func (c *call) withMistakes(last []byte) []byte {
 	layout := c.outputs[len(c.outputs)-1].layout
 	if len(c.mistakes) == 0 || layout != inArray && layout != inTensor {

@@ -18,11 +18,11 @@ func TestUnknownParametersWarn(t *testing.T) {
 	for _, c := range []struct{ path, body, want string }{
 		{homes, rows + `"params":{"explain":3}}`, `did you mean "explanation"?`},
 		{"/invocations", rows + `"params":{"top_k":3}}`, `did you mean "top"?`},
-		{homes, rows + `"parameters":{"top":3}}`, `did you mean "params"?`},
-		{homes, rows + `"explanation":true}`, `"params": {"explanation": true}`},
+		{homes, rows + `"parameters":{"zone":3}}`, `did you mean "params"?`},
+		{homes, rows + `"explain":true}`, `"params": {"explanation": true}`},
 		{homes, rows + `"params":{"include_seen":true}}`, "only to models that recommend"},
 		{homes, rows + `"params":{"top":3,"explanation":true}}`, ""},
-		{"/v2/models/homes/infer", tensors + `"parameters":{"explanation":true}}`, `"outputs": [{"name": "explanation"}]`},
+		{"/v2/models/homes/infer", tensors + `"parameters":{"explain":true}}`, `"outputs": [{"name": "explanation"}]`},
 		{"/v2/models/homes/infer", tensors + `"parameters":{"binary_data_output":true}}`, ""},
 	} {
 		w := s.ask(c.path, c.body, targetHeader, "homes")
@@ -36,6 +36,17 @@ func TestUnknownParametersWarn(t *testing.T) {
 	if w := s.ask(homes, rows+`"params":{"zone":1}}`); w.Body.String() != `{"predictions":[430]}`+"\n" || w.Header().Get("Parley-Warning") == "" {
 		t.Errorf("got %s with the headers %v", w.Body, w.Header())
 	}
+}
+
+func TestMisplacedParametersAreRefused(t *testing.T) {
+	s := newTested(t)
+	const rows = `{"instances":[{"size":100,"city":"Oslo"}],`
+	for _, member := range []string{`"explanation":true`, `"top":3`, `"interval":0.9`, `"parameters":{"top":3}`} {
+		s.expect(400, "has no effect", homes, rows+member+"}")
+	}
+	s.expect(200, "[430]", homes, rows+`"explanation":false,"top":null}`)
+	s.expect(400, "has no effect among the parameters", "/v2/models/homes/infer",
+		`{"inputs":[{"name":"x","shape":[1,2],"datatype":"BYTES","data":["100","Oslo"]}],"parameters":{"explanation":true}}`)
 }
 
 func TestAllAbsentFieldsAreNamed(t *testing.T) {

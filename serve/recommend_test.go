@@ -136,6 +136,14 @@ func TestRefusedRecommendations(t *testing.T) {
 		s.expect(400, want, films, many(row, 1))
 	}
 	s.expect(400, "give several items as a list", films, `{"instances":[{"user":"007","exclude":"Tron, Emma"}]}`)
+	for _, list := range []string{`[\"Tron\", \"Emma\"]`, `[\"Tron\"]`, `['Am\\xe9lie']`, `{Tron,new}`, `[Tron Emma]`, "Tron|Emma"} {
+		for _, field := range []string{"exclude", "candidates", "items", "new_items"} {
+			s.expect(400, "give several items as a list", films, many(`{"user":"007","`+field+`":"`+list+`"}`, 1))
+			s.expect(400, "give several items as a list", inferFilms, `{"inputs":[`+idTensor(field, "[1]", `"`+list+`"`)+`]}`)
+		}
+	}
+	s.expect(400, "give several items as a list", films, `{"instances":[{"user":"007","exclude":"Tron Emma"}]}`)
+	s.expect(200, "Tron", films, `{"instances":[{"user":"007","exclude":["[REC]","Tron 2","(500) Days"]}]}`)
 	s.expect(200, "Tron", films, `{"instances":[{"user":"007","exclude":["Tron, the sequel"]}]}`)
 	s.expect(400, "request recommendations", films, `{"instances":["7"],"signature_name":"explanation"}`)
 	s.expect(400, "to limit the candidates", films, `{"instances":["7"],"params":{"items":["Juno"]}}`)

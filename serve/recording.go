@@ -3,6 +3,7 @@ package serve
 import (
 	"encoding/binary"
 	"encoding/hex"
+	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"strings"
@@ -15,6 +16,9 @@ import (
 
 // requestIDHeader is in the canonical form of net/http, so that it can index a map of headers.
 const requestIDHeader = "X-Request-Id"
+
+// maxIDBytes bounds the ID of a request, which the response and each line of the record repeat.
+const maxIDBytes = 1024
 
 // recording is what a call keeps for the record of --record. It is active while the call's sink has an Echo.
 type recording struct {
@@ -40,10 +44,13 @@ func (a *answers) of(row int) []byte {
 
 // identifyRequest returns the id of a request, and puts it into the response. An id in the header comes first, then
 // that in a body of the Open Inference Protocol, and otherwise the request gets a new one.
-func identifyRequest(w http.ResponseWriter, q *http.Request, inferenceID string) string {
+func identifyRequest(w http.ResponseWriter, q *http.Request, inferenceID string) (string, error) {
 	id := inferenceID
 	if given := q.Header[requestIDHeader]; len(given) > 0 && given[0] != "" {
 		id = given[0]
+	}
+	if len(id) > maxIDBytes {
+		return "", fmt.Errorf("the header X-Request-ID has more than %d bytes: give a shorter one", maxIDBytes)
 	}
 	if id == "" {
 		var random [16]byte
@@ -55,7 +62,7 @@ func identifyRequest(w http.ResponseWriter, q *http.Request, inferenceID string)
 	if !strings.ContainsFunc(id, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7F }) {
 		w.Header()[requestIDHeader] = []string{id}
 	}
-	return id
+	return id, nil
 }
 
 // beginRecording activates the recording of a call whose outputs are known.

@@ -93,6 +93,12 @@ func TestRecordedPrediction(t *testing.T) {
 	}
 }
 
+func TestLongRequestIDIsRefused(t *testing.T) {
+	s := newTested(t, recordingTo(t.TempDir()))
+	s.expect(200, "[430]", homes, oslo, "X-Request-ID", strings.Repeat("a", maxIDBytes))
+	s.expect(400, "X-Request-ID has more than 1024 bytes", homes, oslo, "X-Request-ID", strings.Repeat("a", maxIDBytes+1))
+}
+
 func TestRecordedRequests(t *testing.T) {
 	s := newTested(t, recordingTo(t.TempDir()), func(c *Config) { c.Models[0].Shadow = folder(testdata + "dearer") })
 	const infer = "/v2/models/homes/infer"

@@ -49,7 +49,11 @@ func (s *Server) sendError(w http.ResponseWriter, q *http.Request, err error) {
 		defer linger(w, q.Body, status != http.StatusRequestTimeout)
 	}
 	code := strings.ToUpper(strings.ReplaceAll(http.StatusText(status), " ", "_"))
-	sendJSON(w, status, object{"error": err.Error(), "error_code": code, "message": err.Error()})
+	message := err.Error()
+	if status == http.StatusInternalServerError { // it may have lines of the model's code, and paths
+		message = "the model has failed on this request: the server's log has the cause"
+	}
+	sendJSON(w, status, object{"error": message, "error_code": code, "message": message})
 }
 
 // linger flushes an error response, and then discards the rest of the request body for a while. Most clients read

@@ -51,6 +51,7 @@ func (s *Server) routes() http.Handler {
 	}
 	mux := http.NewServeMux()
 	for pattern, h := range routes {
+		h = s.guard(h)
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, q *http.Request) {
 			if err := h(w, q); err != nil {
 				s.sendError(w, q, err)

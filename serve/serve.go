@@ -3,9 +3,9 @@
 //
 // The main type is Server, which parley serve runs. Each prediction request is a call: its body is read (body.go),
 // its API locates the rows, package decode parses them, and package predict scores them. A call runs on the
-// goroutine of its connection, and uses one model version throughout. A background goroutine reloads changed
-// models (versions.go) and corpora (corpus.go), and another runs the shadow models (shadow.go). With a record, a call
-// also collects a line for each row (recording.go), which package record writes.
+// goroutine of its connection, and uses one model version throughout. Background goroutines (watch.go) reload
+// changed models (versions.go) and corpora (corpus.go), and another runs the shadow models (shadow.go). With a record, a
+// call also collects a line for each row (recording.go), which package record writes.
 package serve
 
 import (
@@ -25,6 +25,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"parley/internal/linalg/buffer"
+	"parley/internal/net/origin"
 	"parley/internal/param"
 	"parley/serve/record"
 )
@@ -40,6 +41,8 @@ type Config struct {
 	Limits         Limits
 	// Record says where the rows and their predictions are recorded. Without a Dir, they are not.
 	Record record.Config
+	// Origins has the host names under which clients reach the server.
+	Origins origin.Policy
 	// Admit validates the token of a request. If it is nil, authentication is disabled.
 	Admit   func(ctx context.Context, token string) error
 	TLS     *tls.Config // nil for plain HTTP
@@ -52,6 +55,8 @@ type Entry struct {
 	Name   string // empty for the name of its job
 	Loader Loader
 	Shadow Loader // optional shadow model: it gets the same rows, and its predictions are only compared
+	// ContractFile keeps what clients send, through restarts. Without it, each process begins with its model's own fields.
+	ContractFile string
 }
 
 // Limits bound the resources that clients can use.
@@ -75,16 +80,17 @@ const (
 
 // Server serves models.
 type Server struct {
-	config  Config
-	models  []*servedModel
-	metrics *metrics
-	memory  memoryBudget
-	rate    *rate.Limiter // nil without a limit
-	heavy   chan struct{} // semaphore for large requests
-	medium  chan struct{} // semaphore for medium-sized requests
-	shadows chan *call    // completed calls queued for a shadow model
-	warned  atomic.Int64  // when the warnings of a request were last logged, in Unix seconds
-	failed  atomic.Int64  // the same for the failure of a model
+	config   Config
+	models   []*servedModel
+	metrics  *metrics
+	memory   memoryBudget
+	rate     *rate.Limiter // nil without a limit
+	heavy    chan struct{} // semaphore for large requests
+	medium   chan struct{} // semaphore for medium-sized requests
+	shadows  chan *call    // completed calls queued for a shadow model
+	warned   atomic.Int64  // when the warnings of a request were last logged, in Unix seconds
+	failed   atomic.Int64  // the same for the failure of a model
+	panicked atomic.Int64  // the same for a panic while new files were read
 
 	recorder *record.Recorder // nil without a record
 }

@@ -70,9 +70,17 @@ func (s *tested) listen() (address string, stop func()) {
 	return l.Addr().String(), stop
 }
 
+// newRequest returns a POST request to a URL, or to a path on localhost.
+func newRequest(target, body string) *http.Request {
+	if strings.HasPrefix(target, "/") {
+		target = "http://localhost" + target
+	}
+	return httptest.NewRequest(http.MethodPost, target, strings.NewReader(body))
+}
+
 // ask posts a body, or gets a path if there is none. Headers are names and values in turn.
 func (s *tested) ask(path, body string, headers ...string) *httptest.ResponseRecorder {
-	q := httptest.NewRequest(http.MethodPost, path, strings.NewReader(body))
+	q := newRequest(path, body)
 	if body == "" {
 		q.Method = http.MethodGet
 	}
@@ -134,7 +142,7 @@ func TestFailuresOfAModelAreLogged(t *testing.T) {
 	var log strings.Builder
 	s := newTested(t, func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
 	fail := func(status int, text string) {
-		q := httptest.NewRequest(http.MethodPost, homes, strings.NewReader(oslo))
+		q := newRequest(homes, oslo)
 		read := func(*call, *http.Request) error { return httpErrorf(status, "%s", text) }
 		if s.predict(httptest.NewRecorder(), q, "homes", "", read) == nil {
 			t.Fatal("the request has succeeded")

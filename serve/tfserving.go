@@ -37,9 +37,9 @@ func tfRegress(c *call, _ *http.Request) error {
 	if c.version.Output != predict.Number {
 		return fmt.Errorf(":regress requires a model that predicts a number, but this %s model predicts %s: post the rows to :predict", c.version.Stored.Kind, c.version.DescribeOutput())
 	}
-	body, err := jsonl.Check(c.text(), func(key []byte, _ jsonl.Cursor) {
+	body, err := jsonl.Check(c.text(), func(key []byte, value jsonl.Cursor) {
 		if known := []string{"examples", "context", "signature_name"}; !slices.Contains(known, string(key)) {
-			c.warnUnknown("key", string(key), known)
+			c.unknownKey(string(key), value, known)
 		}
 	})
 	if err != nil {

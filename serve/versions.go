@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"net/http"
 	"runtime"
@@ -101,8 +102,9 @@ type servedModel struct {
 type reloadingModel struct {
 	loader   Loader
 	current  atomic.Pointer[version]
-	rejected atomic.Pointer[string] // why the current files were rejected; nil if they are being served
-	stamp    string                 // of the files that were checked last; only watch uses it
+	rejected atomic.Pointer[rejection] // why the current files were rejected; nil if they are being served
+	stamp    string                    // of the files that need no further check; only the model's watcher uses it
+	seen     string                    // the last stamp that the files had, whatever came of them; likewise
 	metrics  versionMetrics
 
 	allowNewFields bool // as in Config
@@ -117,6 +119,9 @@ func (s *Server) load(ctx context.Context, e Entry) (*servedModel, error) {
 	first := m.live.current.Load()
 	if m.name = cmp.Or(e.Name, first.Job.Name); strings.Trim(m.name, ".") == "" || strings.ContainsAny(m.name, "/:?#%") {
 		return m, param.Errorf(param.Invalid, "%q is not valid in a URL path: give the model a name, as in name=%s", m.name, e.Loader)
+	}
+	if err := s.keepContract(first.Model, e.ContractFile); err != nil {
+		return m, err
 	}
 	m.metrics, m.live.metrics = s.metrics.ofModel(m.name), s.metrics.ofVersions(m.name, "live")
 	if first.Corpus != nil {
@@ -138,49 +143,19 @@ func (s *Server) load(ctx context.Context, e Entry) (*servedModel, error) {
 	return m, nil
 }
 
-// watch reloads changed models until ctx is cancelled. It loads one at a time, so at most one extra model is in
-// memory.
-func (s *Server) watch(ctx context.Context) {
-	for ticks := time.Tick(s.config.Watch); ; { // there are no ticks for 0
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticks:
-		}
-		for _, m := range s.models {
-			documents := m.live.current.Load().documents
-			s.reload(ctx, m.name, m.live)
-			if m.live.current.Load().documents != documents {
-				s.reportDocuments(m, nil)
-			}
-			s.followCorpus(ctx, m)
-			if m.shadow != nil {
-				s.reload(ctx, m.name, m.shadow)
-			}
-		}
-	}
-}
-
-// loadTimeout is the timeout of one reload, so that an unresponsive store cannot block the other models for longer.
-const loadTimeout = 15 * time.Minute
-
 // reload switches to a new version if there is one, and logs the outcome.
 func (s *Server) reload(ctx context.Context, name string, w *reloadingModel) {
-	bounded, cancel := context.WithTimeout(ctx, loadTimeout)
-	defer cancel()
-	swapped, err := w.update(bounded)
+	log := s.config.Logger.With("model", name, "from", w.loader.String())
+	var swapped bool
+	err := s.attempt(ctx, log, w.metrics.stale, func(ctx context.Context) (err error) {
+		swapped, err = w.update(ctx)
+		return err
+	})
 	v := w.current.Load()
-	switch log := s.config.Logger.With("model", name, "from", w.loader.String(), "version", v.number); {
+	switch log = log.With("version", v.number); {
 	case ctx.Err() != nil:
 	case err != nil:
-		why, unmet := err.Error(), errors.Is(err, require.ErrUnmet)
-		if unmet { // each version is evaluated once
-			w.metrics.unmet.Inc()
-		}
-		if before := w.rejected.Swap(&why); before == nil || *before != why || unmet {
-			w.metrics.refused.Inc()
-			log.Warn("rejected the new model; still serving the old one", "error", why)
-		}
+		w.reject(err, log)
 	case swapped:
 		w.metrics.version.Set(float64(v.number))
 		if v.Published > 0 {
@@ -199,6 +174,28 @@ func (s *Server) reload(ctx context.Context, name string, w *reloadingModel) {
 	}
 }
 
+// reject notes why the current files are not served, and logs it unless it is known.
+func (w *reloadingModel) reject(err error, log *slog.Logger) {
+	unmet := errors.Is(err, require.ErrUnmet)
+	if unmet { // each version is evaluated once
+		w.metrics.unmet.Inc()
+	}
+	why := &rejection{logged: err.Error(), shown: err.Error()}
+	if errors.As(err, new(predict.StartError)) {
+		why.shown = "its code does not start: the server's log has the cause"
+	}
+	if before := w.rejected.Swap(why); before == nil || *before != *why || unmet {
+		w.metrics.refused.Inc()
+		log.Warn("rejected the new model; still serving the old one", "error", why.logged)
+	}
+}
+
+// rejection says why a model's files are not served.
+type rejection struct {
+	logged string
+	shown  string // to clients, who must not see the model's code
+}
+
 // freeMemory frees unused versions. It takes two collections to clear their references in sync.Pool.
 func freeMemory() {
 	runtime.GC()
@@ -208,9 +205,16 @@ func freeMemory() {
 // notChecked is a stamp that no files have.
 const notChecked = "not checked"
 
+// hasChanged reports whether there are other files than at the last update.
+func (w *reloadingModel) hasChanged(ctx context.Context) bool {
+	stamp, err := w.loader.Stamp(ctx)
+	return err == nil && stamp != w.seen
+}
+
 // update loads the current files, unless they were checked before.
 func (w *reloadingModel) update(ctx context.Context) (swapped bool, err error) {
 	stamp, err := w.loader.Stamp(ctx)
+	w.seen = stamp
 	old := w.current.Load()
 	if err == nil && old != nil && stamp == w.stamp {
 		return false, nil
@@ -224,13 +228,16 @@ func (w *reloadingModel) update(ctx context.Context) (swapped bool, err error) {
 	}
 	loaded, err := w.loader.Load(ctx)
 	isFinal := param.KindOf(err) == param.Corrupt || errors.Is(err, require.ErrUnmet) || errors.Is(err, predict.ErrExecNotAllowed)
-	if err == nil || isFinal { // other errors may be transient
+	if isFinal { // other errors may be transient
 		w.stamp = stamp
 	}
 	if err != nil {
 		return false, err
 	}
 	swapped, err = w.replace(ctx, old, loaded)
+	if !errors.Is(err, errCorpus) { // otherwise the model may be sound, so it is tried again
+		w.stamp = stamp
+	}
 	if now := w.current.Load(); now == nil || now.Model != loaded.Model {
 		loaded.Close()
 	} else if old != nil {
@@ -238,6 +245,9 @@ func (w *reloadingModel) update(ctx context.Context) (swapped bool, err error) {
 	}
 	return swapped, err
 }
+
+// errCorpus is wrapped by the error of a new version that cannot read its corpus.
+var errCorpus = errors.New("--corpus")
 
 // replace serves a model in place of old, unless it is incompatible or the same. old is nil for the first version.
 func (w *reloadingModel) replace(ctx context.Context, old *version, loaded Loaded) (swapped bool, err error) {
@@ -263,8 +273,7 @@ func (w *reloadingModel) replace(ctx context.Context, old *version, loaded Loade
 		next = new(*old)
 		next.Published = loaded.Published
 	} else if err := next.readCorpus(ctx); err != nil {
-		w.stamp = notChecked // the model may be sound, so it is tried again
-		return false, fmt.Errorf("--corpus: %w", err)
+		return false, fmt.Errorf("%w: %w", errCorpus, err)
 	}
 	w.rejected.Store(nil)
 	w.current.Store(next)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,8 +16,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/net/origin"
 	"parley/internal/net/pki"
-	"parley/internal/net/rpc"
 	"parley/internal/report/display"
 	"parley/node"
 	"parley/node/exit"
@@ -30,6 +31,7 @@ type serveOptions struct {
 	models           []string
 	shadows, corpora []string
 	keep             []string
+	proxies          []string
 	require, rows    []string
 	watch            time.Duration
 	allowNewFields   bool
@@ -61,8 +63,9 @@ It implements three standard inference APIs, and a few routes of its own:
 A custom model contains code, which runs only with --allow-exec. The flag also covers shadows, and
 every version that --watch finds later. The prediction of such a model has its outputs by name.
 
-On a non-loopback address it uses HTTPS and requires a token, as cluster nodes do. On SIGTERM or
-Ctrl-C it completes the requests in flight, writes the rest of --record, and exits.
+On a non-loopback address, and with --secure, it uses HTTPS and requires a token. Otherwise clients
+must address it by an IP address, as localhost, or by a name in --allow-host. On SIGTERM or Ctrl-C it
+completes the requests in flight, writes the rest of --record, and exits.
 
 Exit codes: 0 stopped by a signal; 1 a model is corrupt; 2 usage error, model not found, or address
 already in use; 4 a model fails --require at the start.`,
@@ -116,10 +119,12 @@ func (o *serveOptions) register(c *cobra.Command) {
 	f.Float64Var(&o.limits.Rate, "max-rate", 0, "rate limit in prediction requests per second, across all clients (default: no limit)")
 	f.IntVar(&o.limits.Connections, "max-connections", defaults.Connections, "maximum number of open connections; at the limit, a new connection evicts the longest-idle one")
 	f.DurationVar(&o.limits.Time, "timeout", defaults.Time, "timeout for receiving and processing a request")
-	f.StringVar(&o.data.DataDir, "data-dir", "", "data directory; the TLS credentials are in its security subdirectory, and are created if missing (default: parley-data/PORT in the user's cache directory)")
+	f.StringVar(&o.data.DataDir, "data-dir", "", "data directory; the TLS credentials are in its security subdirectory, and are created if missing. With --watch it keeps the order of each model's fields for a restart (default: in parley-data in the user's cache directory)")
 	completeFlag(c, "data-dir", directories)
 	f.StringSliceVar(&o.join, "join", nil, "addresses of cluster nodes; the server then uses that cluster's CA and tokens instead of its own")
 	f.StringVar(&o.advertise, "advertise", "", "additional host name for the TLS certificate")
+	f.StringSliceVar(&o.proxies, "allow-host", nil, "host `NAMES` by which clients or a proxy address the server, and "+
+		"whose web pages may call it; * allows all")
 	o.membershipFlags(c, "can query the models. Use it behind an authenticating proxy")
 	logFlag(c, &o.log)
 }
@@ -133,6 +138,8 @@ func (o *serveOptions) check() error {
 		return errors.New("--max-rows, --max-connections and --timeout must be positive")
 	case o.watch < 0 || !(l.Rate >= 0 && l.Rate <= 1e9):
 		return errors.New("--watch must not be negative, and --max-rate must be between 0 and 1000000000")
+	case slices.ContainsFunc(o.proxies, isNoHostName):
+		return errors.New("--allow-host takes host names without a scheme, a port or a pattern, such as models.example.com, or * for all")
 	case len(o.join) > 0 && !o.usesTLS():
 		return errors.New("--join requires TLS and authentication: add --secure, and omit --insecure")
 	}
@@ -141,6 +148,11 @@ func (o *serveOptions) check() error {
 		o.limits.Connections = int(min(uint64(o.limits.Connections), uint64(files.Cur)/4*3)) // leave file descriptors for loading models
 	}
 	return nil
+}
+
+func isNoHostName(name string) bool {
+	_, err := netip.ParseAddr(name)
+	return err != nil && name != origin.Any && (name == "" || strings.ContainsAny(name, "*:/ "))
 }
 
 func (o *serveOptions) checkRecord(c *cobra.Command) error {
@@ -164,9 +176,11 @@ func (o *serveOptions) run(ctx context.Context, args []string) (err error) {
 	if config.Models, err = o.entries(args, remote); err != nil {
 		return exit.With(exit.Usage, err)
 	}
-	if _, _, err := net.SplitHostPort(o.bind); err != nil {
+	host, _, err := net.SplitHostPort(o.bind)
+	if err != nil {
 		return exit.Usagef("--http: %w: give HOST:PORT, such as 127.0.0.1:8080", err)
 	}
+	config.Origins = origin.Policy{Hosts: []string{host, o.advertise}, Proxies: o.proxies}
 	if o.usesTLS() && o.data.DataDir == "" {
 		var end func()
 		if o.data.DataDir, end, err = defaultDataDir(o.bind); err != nil {
@@ -207,7 +221,7 @@ type serveReady struct {
 	Models []string `json:"models"`
 }
 
-// configureAuth enables authentication and HTTPS under the same conditions as for an agent. The certificate is renewed
+// configureAuth enables authentication and HTTPS, unless the server is on loopback or insecure. The certificate is renewed
 // until ctx is cancelled.
 func (o *serveOptions) configureAuth(ctx context.Context, config *serve.Config) error {
 	o.roles = []string{node.Trainer} // the least privileged role
@@ -221,9 +235,7 @@ func (o *serveOptions) configureAuth(ctx context.Context, config *serve.Config) 
 		_, err := m.identity.Holder(ctx, token)
 		return err
 	}
-	if !rpc.IsLoopback(o.bind) || o.own.Certificate != "" {
-		config.TLS = m.identity.HTTPS()
-	}
+	config.TLS = m.identity.HTTPS()
 	if m.ca != nil {
 		display.Fprintf(os.Stderr, "This server requires authentication. HTTPS clients must trust %s. To create a token:\n  parley token create --role read --keys %s\n",
 			filepath.Join(m.dir, "ca.crt"), m.dir)

@@ -16,3 +16,12 @@ func TestServeResolvesItsHostName(t *testing.T) {
 		}
 	}
 }
+
+func TestAllowedHostsAreNames(t *testing.T) {
+	for name, want := range map[string]bool{"models.example": false, "*": false, "::1": false, "": true,
+		"*.example": true, "models.example:8080": true, "https://models.example": true} {
+		if isNoHostName(name) != want {
+			t.Errorf("%q is refused: %t", name, !want)
+		}
+	}
+}

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"crypto/sha256"
 	"encoding/csv"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -55,11 +57,34 @@ func (o *serveOptions) entries(args []string, remote *node.Remote) ([]serve.Entr
 		entries[i] = serve.Entry{Name: names[i], Loader: loader.Loader{Store: remote, Path: paths[i], Corpus: corpora[i], Warn: printWarning,
 			Keep: kept[i], Cache: cache, Require: required[i], RequireData: rows[i],
 			AllowExec: bool(o.allowExec), Print: printOfModel}}
+		entries[i].ContractFile = o.contractFile(names[i], paths[i])
 		if shadows[i] != "" {
 			entries[i].Shadow = loader.Loader{Store: remote, Path: shadows[i], AllowExec: bool(o.allowExec), Print: printOfModel}
 		}
 	}
 	return entries, nil
+}
+
+// contractFile returns where a server that follows a model keeps the fields of its requests, or "" for nowhere. Without
+// --watch, a restart is how a model is deployed, and the model's own fields count.
+func (o *serveOptions) contractFile(name, location string) string {
+	if o.watch == 0 {
+		return ""
+	}
+	dir := o.data.DataDir
+	if dir == "" {
+		cache, err := os.UserCacheDir()
+		if err != nil {
+			warnf("%v, so a restart may change the order of fields: give --data-dir", err)
+			return ""
+		}
+		dir = filepath.Join(cache, "parley-data")
+	}
+	location = strings.TrimSuffix(job.Shown(location), "/")
+	if absolute, err := filepath.Abs(location); err == nil && !strings.Contains(location, "://") {
+		location = absolute
+	}
+	return filepath.Join(dir, "contracts", fmt.Sprintf("%.12x.json", sha256.Sum256([]byte(name+"="+location))))
 }
 
 // keptByModel parses the values of --keep into a list of columns for each model. names and corpora have each model's

@@ -4,11 +4,10 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
-	"net/netip"
-	"net/url"
 	"slices"
 
 	"parley/internal/job"
+	"parley/internal/net/origin"
 	"parley/internal/param"
 	"parley/internal/process/panics"
 )
@@ -25,10 +24,10 @@ func (a *api) guard(next http.Handler) http.Handler {
 		h.Set("Referrer-Policy", "no-referrer")
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
 		h.Set("Cache-Control", "no-store")
-		switch host := (&url.URL{Host: q.Host}).Hostname(); {
-		case q.TLS == nil && !a.knownHost(host) && !slices.Contains(anyHostPaths, q.URL.Path):
-			problem(w, http.StatusForbidden, "use an IP address, localhost, or a host from --advertise or --join instead of the host name "+host)
-		case crossSite(q):
+		switch policy := (origin.Policy{Hosts: a.Hosts}); {
+		case !policy.KnowsHost(q) && !slices.Contains(anyHostPaths, q.URL.Path):
+			problem(w, http.StatusForbidden, "use an IP address, localhost, or a host from --advertise or --join instead of the host name "+origin.HostOf(q))
+		case policy.IsCrossSite(q):
 			problem(w, http.StatusForbidden, "cross-site requests are not allowed")
 		default:
 			next.ServeHTTP(w, q)
@@ -39,26 +38,6 @@ func (a *api) guard(next http.Handler) http.Handler {
 // anyHostPaths are exempt from the check of the Host header, since Prometheus, load balancers and supervisors use names
 // that the node does not know. They reveal only counts and states.
 var anyHostPaths = []string{"/metrics", "/healthz", "/readyz"}
-
-// knownHost prevents DNS rebinding: it accepts only IP addresses and the node's own names. With TLS the certificate does that.
-func (a *api) knownHost(host string) bool {
-	_, err := netip.ParseAddr(host)
-	return err == nil || host == "localhost" || slices.Contains(a.Hosts, host)
-}
-
-// crossSite reports whether a browser says that the request comes from a page of
-// another site. Programs that are no browsers say nothing.
-func crossSite(q *http.Request) bool {
-	if site := q.Header.Get("Sec-Fetch-Site"); site == "cross-site" && (q.Method != http.MethodGet || q.Header.Get("Sec-Fetch-Mode") != "navigate") {
-		return true // following a link is exempt
-	}
-	origin := q.Header.Get("Origin")
-	if origin == "" {
-		return false
-	}
-	u, err := url.Parse(origin)
-	return err != nil || u.Host != q.Host
-}
 
 // problem writes an RFC 9457 problem response.
 func problem(w http.ResponseWriter, code int, detail string) { writeProblem(w, code, detail, nil) }

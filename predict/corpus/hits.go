@@ -2,6 +2,7 @@ package corpus
 
 import (
 	"context"
+	"errors"
 	"strconv"
 
 	"parley/datashard/format/jsonl"
@@ -41,8 +42,12 @@ func (s *Snapshot) cellsOf(row uint32) ([]table.Column, int) {
 	return s.cells[row/offline.BatchRows].Columns, int(row % offline.BatchRows)
 }
 
-// AppendHits appends hits as a JSON array of objects, with their rows counted from 1 and their kept cells.
-func (s *Snapshot) AppendHits(dst []byte, hits []Hit) (_ []byte, err error) {
+// ErrTooLong says that the text of some hits exceeds its limit.
+var ErrTooLong = errors.New("the hits are too long")
+
+// AppendHits appends hits as a JSON array of objects, with their rows counted from 1 and their kept cells. It gives up
+// with ErrTooLong once dst has more than limit bytes.
+func (s *Snapshot) AppendHits(dst []byte, hits []Hit, limit int) (_ []byte, err error) {
 	dst = append(dst, '[')
 	for n, hit := range hits {
 		if n > 0 {
@@ -60,6 +65,9 @@ func (s *Snapshot) AppendHits(dst []byte, hits []Hit) (_ []byte, err error) {
 			}
 		}
 		dst = append(dst, '}')
+		if len(dst) > limit {
+			return nil, ErrTooLong
+		}
 	}
 	return append(dst, ']'), nil
 }

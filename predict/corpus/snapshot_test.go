@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/parquet-go/parquet-go"
 
 	"parley/datashard"
 	"parley/internal/linalg/topk"
@@ -130,7 +131,7 @@ func hitsOf(t *testing.T, s *Snapshot, query []float64, top int, where string) (
 	if where != "" {
 		filter = must(s.Filter(where))
 	}
-	if err := json.Unmarshal(must(s.AppendHits(nil, must(s.Search(t.Context(), query, top, filter)))), &hits); err != nil {
+	if err := json.Unmarshal(must(s.AppendHits(nil, must(s.Search(t.Context(), query, top, filter)), 1<<30)), &hits); err != nil {
 		t.Fatal(err)
 	}
 	return hits
@@ -282,7 +283,7 @@ func TestFilterErrors(t *testing.T) {
 	for where, want := range map[string]string{
 		"year >":      "where: character 7, the end: expected a number",
 		"text = 'a'":  `where: the column "text" is not kept: use one of id, year, or add it to --keep`,
-		"year > 2000": `where: row 3 of the corpus: year "soon" is not a number, as the condition needs: correct it, or compare`,
+		"year > 2000": `where: row 3 of the corpus: year "soon" is not a number, as the condition needs: correct it, or leave`,
 	} {
 		if _, err := search(t.Context(), where, 2); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", where, err, want)
@@ -348,8 +349,28 @@ func TestBadRowIsAnError(t *testing.T) {
 func TestKeptTextStaysText(t *testing.T) {
 	l := newLibrary(t, "corpus.jsonl", 0)
 	s := must(l.readText(`{"id": "7\"},{\n", "year": null, "text": "moon"}`+"\n"+`{"id": "8", "year": 1.50, "text": "moon"}`+"\n", nil))
-	got := string(must(s.AppendHits(nil, []Hit{{Item: 0, Score: 1.0000001}, {Item: 1, Score: -0.25}})))
+	got := string(must(s.AppendHits(nil, []Hit{{Item: 0, Score: 1.0000001}, {Item: 1, Score: -0.25}}, 1<<30)))
 	if want := `[{"row":1,"cosine":1,"id":"7\"},{\n","year":null},{"row":2,"cosine":-0.25,"id":"8","year":1.50}]`; got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// The bound is a value of the column, as its hits show it.
+func TestFilterOnFloat32(t *testing.T) {
+	type row struct {
+		ID   string  `parquet:"id"`
+		Year float32 `parquet:"year"`
+		Text string  `parquet:"text"`
+	}
+	var file strings.Builder
+	if err := parquet.Write(&file, []row{{"199", 4.1, "moon"}, {"3", 4, "moon"}}); err != nil {
+		t.Fatal(err)
+	}
+	s := must(newLibrary(t, "corpus.parquet", 0).readText(file.String(), nil))
+	for _, where := range []string{"year >= 4.1", "YEAR in (4.1, 5)", "id <= '20'"} {
+		hits, err := s.Search(t.Context(), []float64{1, 1}, 2, must(s.Filter(where)))
+		if err != nil || len(hits) != 1 || hits[0].Item != 0 {
+			t.Errorf("%s: got %v, %v", where, hits, err)
+		}
 	}
 }

@@ -38,7 +38,7 @@ def hold(server: Server, count: int, begun: bytes) -> str:
 
 
 def head(length: int) -> bytes:
-    return f"POST {ROUTE} HTTP/1.1\r\nHost: test\r\nContent-Length: {length}\r\n\r\n".encode()
+    return f"POST {ROUTE} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {length}\r\n\r\n".encode()
 
 
 CASES: dict[str, Callable[[Server], str]] = {

@@ -118,7 +118,7 @@ func TestFollowerCachesDecodedFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	shown, err := next.AppendHits(nil, []corpus.Hit{{Item: 0}, {Item: 1}})
+	shown, err := next.AppendHits(nil, []corpus.Hit{{Item: 0}, {Item: 1}}, 1<<30)
 	if want := `[{"row":1,"cosine":0,"id":"moon"},{"row":2,"cosine":0,"id":"team"}]`; string(shown) != want || next.Transformed != 1 {
 		t.Errorf("got %s (%v), of which %d are new; want %s", shown, err, next.Transformed, want)
 	}

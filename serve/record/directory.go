@@ -28,9 +28,6 @@ const (
 	maxFileBytes  = 128 << 20
 )
 
-// errLongLine is returned for a line that could not be kept even if all files were deleted.
-var errLongLine = errors.New("a line is longer than --record-limit: raise the limit")
-
 // directory has the record files, of this server and of others. A server holds a lock on the file that it is writing,
 // so the others neither delete nor repair it.
 type directory struct {
@@ -63,12 +60,9 @@ func openDirectory(config Config) (*directory, error) {
 }
 
 // append writes the first of some whole lines, and as many more as the current file has room for. It returns the number
-// of bytes that it has kept, which are whole lines even after an error.
+// of bytes that it has kept, which are whole lines even after an error. Request has dropped any line beyond the limit.
 func (d *directory) append(text []byte) (int, error) {
 	first := int64(bytes.IndexByte(text, '\n') + 1)
-	if first > d.Limit {
-		return 0, errLongLine
-	}
 	if d.file != nil && !(d.isInPlace() && d.size+first <= d.fileBytes) {
 		if err := d.close(); err != nil {
 			return 0, err

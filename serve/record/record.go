@@ -55,7 +55,9 @@ type Recorder struct {
 	files  *directory // only the writer uses it
 	logger *slog.Logger
 	memory budget
-	mu     struct {
+	// requestLimit bounds the bytes of one request's lines, so that it cannot displace all others from the directory.
+	requestLimit int64
+	mu           struct {
 		sync.Mutex
 		queue  []chunk
 		closed bool // the writer has taken the last lines
@@ -75,9 +77,14 @@ const (
 	queueFull cause = iota
 	writeFailed
 	unreadableInput
+	tooLarge
 )
 
-var causeNames = [...]string{queueFull: "queue_full", writeFailed: "write_failed", unreadableInput: "unreadable_input"}
+var causeNames = [...]string{queueFull: "queue_full", writeFailed: "write_failed", unreadableInput: "unreadable_input",
+	tooLarge: "too_large"}
+
+var errTooLarge = errors.New("the lines of one request would take over half of --record-limit: raise that, or send " +
+	"smaller requests")
 
 var errQueueFull = fmt.Errorf("more than %d MiB of lines were waiting for the disk: use a faster disk, or send "+
 	"smaller requests", memoryLimit>>20)
@@ -90,6 +97,7 @@ func New(config Config, logger *slog.Logger, registry prometheus.Registerer) (*R
 	}
 	r := &Recorder{files: files, logger: logger.With("dir", config.Dir), wake: make(chan struct{}, 1)}
 	r.memory.limit = memoryLimit
+	r.requestLimit = config.Limit / 2
 	r.register(promauto.With(registry))
 	return r, nil
 }

@@ -146,7 +146,7 @@ func TestLimit(t *testing.T) {
 		quiet, busy := start(t, config), start(t, config)
 		quiet.send("quiet", 1, 10)
 		for i := range 40 {
-			busy.send(fmt.Sprint(i), 25, []int{10, 100, 5000}[i%3])
+			busy.send(fmt.Sprint(i), []int{25, 25, 5}[i%3], []int{10, 100, 5000}[i%3])
 			if i%10 == 0 {
 				quiet.send("quiet", 1, 10)
 			}
@@ -165,6 +165,22 @@ func TestLimit(t *testing.T) {
 		}
 		if text, _ := os.ReadFile(labels); string(text) != "half a line" {
 			t.Errorf("another file now has %q", text)
+		}
+	})
+}
+
+// The request is small in memory, where its lines share their head.
+func TestOneRequestDoesNotDisplaceTheRecord(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := Config{t.TempDir(), 1 << 20}
+		s := start(t, config)
+		s.send("earlier", 1, 10)
+		s.send(strings.Repeat("a", 1000), 2000, 10)
+		s.send("later", 1, 10)
+		s.stop()
+		c := read(t, config.Dir)
+		if len(c.ids) != 2 || c.count("earlier") != 1 || s.dropped[tooLarge].Load() != 2000 {
+			t.Errorf("the record has %d lines, and the log says %s", len(c.ids), &s.log)
 		}
 	})
 }

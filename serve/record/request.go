@@ -44,6 +44,7 @@ type Request struct {
 	full     []chunk
 	last     chunk // it is not counted in the recorder's budget, like the other small buffers of a request
 	rows     int
+	bytes    int64 // of the lines in a file, each with its head
 
 	err   error // why the lines are dropped, or nil
 	cause cause
@@ -55,6 +56,7 @@ func (q *Request) Begin(r *Recorder, h *Head) {
 	q.head = append(h.appendTo(q.head[:0]), '\n')
 	q.last = chunk{text: append(q.last.text[:0], q.head...)}
 	q.rows = 0
+	q.bytes = 0
 	q.err = nil
 }
 
@@ -62,6 +64,10 @@ func (q *Request) Begin(r *Recorder, h *Head) {
 // braces. Neither may contain a newline.
 func (q *Request) Add(input, answer []byte) {
 	const framing = 32 // the number of the row, the key of the input, and punctuation
+	q.bytes += int64(len(q.head) + len(input) + len(answer) + framing)
+	if q.err == nil && q.bytes > q.recorder.requestLimit {
+		q.fail(tooLarge, errTooLarge)
+	}
 	if q.err == nil && q.last.lines > 0 && len(q.last.text)+len(input)+len(answer)+framing > chunkBytes {
 		q.startChunk()
 	}

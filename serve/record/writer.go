@@ -84,19 +84,12 @@ func (w *writer) flush() {
 	w.lines = 0
 }
 
-// writeLines writes whole lines, and returns those that an error has left. A line that exceeds the limit of the whole
-// record is dropped, and the others go on.
+// writeLines writes whole lines, and returns those that an error has left.
 func (w *writer) writeLines(text []byte) (rest []byte, err error) {
 	for len(text) > 0 && err == nil {
 		var n int
 		n, err = w.files.append(text)
 		text = text[n:]
-		if err == errLongLine {
-			n = bytes.IndexByte(text, '\n') + 1
-			w.lose(text[:n], err)
-			text = text[n:]
-			err = nil
-		}
 	}
 	return text, err
 }

@@ -273,7 +273,7 @@ func TestServeCustomVersions(t *testing.T) {
 	first := invoke(t, server, 200, customRow)
 
 	os.Remove(once)
-	wantPart(t, invoke(t, server, 500, customRow), "the test model fails")
+	wantPart(t, invoke(t, server, 500, customRow), "the server's log has the cause")
 	sameText(t, first, invoke(t, server, 200, customRow))
 	for _, pid := range childrenOf(server.background) {
 		syscall.Kill(pid, syscall.SIGKILL)

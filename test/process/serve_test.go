@@ -1,6 +1,8 @@
 package process
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -27,7 +29,13 @@ func (p *place) serve(args ...string) *agentProcess {
 // invoke posts to /invocations, and returns the answer. Headers are names and values in turn.
 func invoke(t *testing.T, server *agentProcess, status int, body string, headers ...string) string {
 	t.Helper()
-	q, err := http.NewRequest(http.MethodPost, "http://"+server.HTTP+"/invocations", strings.NewReader(body))
+	return invokeAt(t, http.DefaultClient, "http://"+server.HTTP, status, body, headers...)
+}
+
+// invokeAt is invoke with a client and the URL of the server.
+func invokeAt(t *testing.T, client *http.Client, url string, status int, body string, headers ...string) string {
+	t.Helper()
+	q, err := http.NewRequest(http.MethodPost, url+"/invocations", strings.NewReader(body))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,7 +43,7 @@ func invoke(t *testing.T, server *agentProcess, status int, body string, headers
 		q.Header.Set(pair[0], pair[1])
 	}
 	q.Close = true
-	r, err := http.DefaultClient.Do(q)
+	r, err := client.Do(q)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -203,13 +211,17 @@ func TestServeTokens(t *testing.T) {
 	p.ok("keys", "create", "data/security")
 	token := strings.TrimSpace(p.ok("token", "create", "--role", "read", "--keys", "data/security"))
 	node := startNode(t, "--secure", "--data-dir", p.path("data"))
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM([]byte(p.read("data/security/ca.crt")))
+	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}
 	for _, server := range []*agentProcess{
 		p.serve("out", "--secure", "--data-dir", "data"),
 		p.serve("out", "--secure", "--join", node.Bind, "--token", "@data/security/join.token"),
 	} {
-		invoke(t, server, 401, `["1:1"]`)
-		invoke(t, server, 401, `["1:1"]`, "Authorization", "Bearer "+strings.TrimSpace(p.read("data/security/join.token")))
-		invoke(t, server, 200, `["1:1"]`, "Authorization", "Bearer "+token)
+		url := "https://" + server.HTTP
+		invokeAt(t, client, url, 401, `["1:1"]`)
+		invokeAt(t, client, url, 401, `["1:1"]`, "Authorization", "Bearer "+strings.TrimSpace(p.read("data/security/join.token")))
+		invokeAt(t, client, url, 200, `["1:1"]`, "Authorization", "Bearer "+token)
 		server.signal(t, syscall.SIGTERM)
 		if o := p.end(server.background); o.code != exitDone {
 			t.Errorf("exit code %d: %s", o.code, o.stderr)

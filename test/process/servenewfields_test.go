@@ -79,6 +79,10 @@ func TestServeNewFields(t *testing.T) {
 			column, rows))
 	}
 
+	restarted := p.serve("out", "--watch", "1h", "--allow-new-fields")
+	sameText(t, want, invoke(t, restarted, 200, `[[4]]`))
+	sameText(t, want, invoke(t, restarted, 200, `[{"weight":4}]`))
+
 	publish(all+", {numeric: stops, missing: refuse}", text)
 	shows(server, "/v1/models", "cannot take a missing value")
 	publish(all, text+", offset: {column: stops}")

@@ -32,7 +32,7 @@ var order = [][]string{
 	{"proto/parley/v1"},
 
 	// The ground: vocabulary, arithmetic, the job file, plans, what drivers stand on.
-	{"internal/net/dial", "internal/process/garbage", "internal/process/kernelfile", "internal/process/panics", "internal/linalg/buffer", "internal/process/clock", "internal/testing/samebits", "internal/job/compat", "internal/storage/claim", "internal/storage/diskspace"},
+	{"internal/net/dial", "internal/net/origin", "internal/process/garbage", "internal/process/kernelfile", "internal/process/panics", "internal/linalg/buffer", "internal/process/clock", "internal/testing/samebits", "internal/job/compat", "internal/storage/claim", "internal/storage/diskspace"},
 	{"internal/usermodel", "internal/process/simd", "internal/process/offheap", "internal/storage/filelock", "internal/storage/scratch"},
 	{"internal/usermodel/message", "internal/param", "internal/numeric/basis", "internal/report/display", "internal/storage/checksum", "internal/parse/decimal", "internal/numeric/radix", "internal/storage/rowstore", "internal/parse/zone", "internal/linalg/parallel", "internal/testing/fieldtest", "internal/testing/fuzztest", "internal/testing/eventqueue"},
 	{"internal/usermodel/code", "internal/storage/datafile", "internal/process/memory", "internal/diagnostics/require", "internal/report/chart", "internal/stream/segment", "internal/rows/dictionary", "internal/net/protocol"},
@@ -117,7 +117,7 @@ var order = [][]string{
 // drivers own time, network and goroutines. All other packages are cores: they are
 // stepped or called, without sockets, clocks and chance.
 var drivers = either(only("runner"), below("internal/process/clock", "internal/net/pki", "internal/storage/permit", "internal/net/rpc", "internal/storage/source", "internal/storage/checkpoint", "internal/artifact/versions",
-	"internal/process/garbage", "internal/process/memory", "internal/storage/scratch", "internal/net/dial", "internal/net/reach", "internal/usermodel/modelprocess",
+	"internal/process/garbage", "internal/process/memory", "internal/storage/scratch", "internal/net/dial", "internal/net/origin", "internal/net/reach", "internal/usermodel/modelprocess",
 	"ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "datashard/connector/store", "datashard/connector/stage", "datashard/connector/stream", "datashard/connector/lake/catalog", "node", "serve", "cmd"))
 
 // wired are the packages that may know gRPC and its messages.

@@ -1,7 +1,14 @@
 package browsertest
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
@@ -20,6 +27,22 @@ func (b *browser) try(model string, values ...string) {
 	b.eval(`document.getElementById("predict").click(), ""`)
 }
 
+// withoutTLS returns the address of a proxy for an HTTPS server, whose CA the browser does not know.
+func withoutTLS(t *testing.T, address, caFile string) string {
+	t.Helper()
+	ca, err := os.ReadFile(caFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(ca)
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "https", Host: address})
+	proxy.Transport = &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}
+	front := httptest.NewServer(proxy)
+	t.Cleanup(front.Close)
+	return front.Listener.Addr().String()
+}
+
 // TestServe tries rows on the page of a server that asks for a token.
 func TestServe(t *testing.T) {
 	needBrowser(t)
@@ -27,8 +50,9 @@ func TestServe(t *testing.T) {
 	c := exec.Command(binary, "serve", "homes", "cities", "news", "--http", "127.0.0.1:0", "--secure", "--data-dir", dir)
 	c.Dir = "../../../model/testdata"
 	server := startProcess(t, c)
-	b := open(t, server.HTTP)
-	b.do(patience, chromedp.Navigate("http://"+server.HTTP))
+	front := withoutTLS(t, server.HTTP, filepath.Join(dir, "security", "ca.crt"))
+	b := open(t, front)
+	b.do(patience, chromedp.Navigate("http://"+front))
 	b.give(command(t, binary, "token", "create", "--role", "read", "--keys", filepath.Join(dir, "security")))
 
 	b.try("homes") // the example row
