@@ -88,14 +88,15 @@ func (sc *Scanner) completeManifest(ctx context.Context, m *plan.Manifest) (*Sca
 	m.Warnings = append(m.Warnings, sc.schema.warnings()...)
 	// UnmatchedKeys are the keys of data.label.map that no row has.
 	m.Warnings = append(m.Warnings, datastats.UnmatchedKeys(sc.source.Labels, sc.decoder.UnmatchedKeys())...)
-	m.Warnings = append(m.Warnings, sc.listing.warnOfEmptyPartitions(m)...)
 	// These record which data was read: the version of a Delta or Iceberg table, the range of key=value directories,
 	// and an identifier of the files that were chosen among those.
 	m.Table = sc.listing.lake.PlanVersion()
 	m.Window = sc.listing.Window()
 	m.Pin = sc.listing.partitions.pin
 	s := &ScanResult{Manifest: m, source: sc.source, schema: sc.schema, locator: locator}
-	return s, s.addColumns(ctx)
+	err = s.addColumns(ctx)
+	m.PartitionsSHA256 = sc.listing.hashPartitions(m)
+	return s, err
 }
 
 // rescan scans the files again that could not be read in splits, or whose separator is not that of the

@@ -116,18 +116,10 @@ func List(ctx context.Context, source Source, options Options) (*Listing, error)
 		source.Format == "" && location.HoldsDocuments(l.access, source.Path, selected) {
 		return l, l.listDocuments(ctx)
 	}
-	found, err := location.Find(ctx, source.Path, selected, l.access)
-	if err != nil {
-		return nil, err
-	}
-	l.files = found.Files
-	l.skipped = found.Skipped
-	if found.Table == nil {
-		err = l.choosePartitions(selected)
-		l.findOuterKeys()
-	}
+	folder, err := l.findFiles(ctx)
 	if err == nil {
-		err = l.findFormatAndKeys(ctx, found.Table)
+		l.findOuterKeys()
+		err = l.findFormatAndKeys(ctx, folder)
 	}
 	if err != nil {
 		location.Close(l.files)

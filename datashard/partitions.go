@@ -1,7 +1,10 @@
 package datashard
 
 import (
-	"maps"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
 	"path/filepath"
 	"slices"
 
@@ -50,28 +53,78 @@ func describePartitions(path string, c partition.Choice, gaps []partition.Path) 
 	return set
 }
 
-// warnOfEmptyPartitions warns of the partitions that take a place among last_partitions, although their files have no
-// rows. An empty export leaves such a file, with only a header or a schema. The listing cannot tell, since it opens
-// none.
-func (l *Listing) warnOfEmptyPartitions(m *plan.Manifest) []param.Warning {
-	window := l.Window()
-	// Filtered counts the rows that the condition of Source.Where has excluded from the files that were read.
-	if l.source.LastPartitions == 0 || window == nil || m.Filtered > 0 { // the condition may have left out their rows
-		return nil
-	}
-	rows := map[string]int64{}
-	for i, f := range l.files {
-		if value, ok := f.Partition.Value(window.Key); ok {
-			rows[window.Key+"="+value] += m.Files[i].Rows
+// findFiles sets the files of the listing to those of the selected partitions. If the path is a Delta or Iceberg table, it
+// returns that instead. After an error the caller closes the files.
+func (l *Listing) findFiles(ctx context.Context) (*laketable.Root, error) {
+	s := l.source
+	selector := s.Partitions()
+	var empty []string
+	known := map[string]bool{}
+	for {
+		found, err := location.Find(ctx, s.Path, selector, l.access)
+		l.files = found.Files
+		l.skipped = found.Skipped
+		if err != nil || found.Table != nil {
+			return found.Table, err
 		}
+		// A job that has pinned its files has checked them already, and a user who names one file wants that file.
+		if err := l.choosePartitions(selector); err != nil || s.Pin != "" || l.files[0].Path == s.Path {
+			return nil, err
+		}
+		if err := location.CheckCommitted(l.files, s.LastPartitions > 0); err != nil || s.LastPartitions == 0 {
+			return nil, err
+		}
+		more, err := l.emptyPartitions(ctx, known)
+		if err != nil {
+			return nil, err
+		}
+		if len(more) == 0 {
+			break
+		}
+		empty = append(empty, more...)
+		selector = selector.Without(more)
+		location.Close(l.files)
 	}
-	empty := slices.DeleteFunc(slices.Sorted(maps.Keys(rows)), func(name string) bool { return rows[name] > 0 })
-	if len(empty) == 0 {
-		return nil
+	if len(empty) > 0 {
+		slices.Sort(empty)
+		l.partitions.warnings = append(l.partitions.warnings, warnOfEmptyPartitions(s.Path, l.Window().Key, empty))
 	}
-	return []param.Warning{param.Warningf("missing_partitions", "%s: the files of %s have no rows, but count among "+
-		"the partitions %s: check the job that writes them, or exclude these with where", l.source.Path,
-		partition.Abbreviate(empty), window)}
+	return nil, nil
+}
+
+// hashPartitions returns the PartitionsSHA256 of a manifest that has its files and columns. Like the hash of the rows, it
+// does not depend on how the rows of a partition are cut into files.
+func (l *Listing) hashPartitions(m *plan.Manifest) string {
+	type run struct {
+		values string
+		rows   int64
+	}
+	var runs []run
+	for i, f := range l.files {
+		p := partition.Path{Keys: slices.Clone(f.Keys), Values: slices.Clone(f.Values)}
+		for _, key := range l.outerKeys {
+			if value, found := f.Whole.Value(key); found && slices.Contains(m.Names, key) {
+				p.Keys = append(p.Keys, key)
+				p.Values = append(p.Values, value)
+			}
+		}
+		if len(p.Keys) == 0 || m.Files[i].Rows == 0 {
+			continue
+		}
+		values := fmt.Sprintf("%q %q", p.Keys, p.Values)
+		if len(runs) == 0 || runs[len(runs)-1].values != values {
+			runs = append(runs, run{values: values})
+		}
+		runs[len(runs)-1].rows += m.Files[i].Rows
+	}
+	if len(runs) == 0 {
+		return ""
+	}
+	hash := sha256.New()
+	for _, r := range runs {
+		fmt.Fprintln(hash, r.values, r.rows)
+	}
+	return hex.EncodeToString(hash.Sum(nil))
 }
 
 // choosePartitions drops the files that are not selected, which the listing of directories may have left.

@@ -140,8 +140,50 @@ func TestEmptyPartitionInTheWindow(t *testing.T) {
 	if len(m.Warnings) != 1 || !strings.Contains(m.Warnings[0].Message, "the files of dt=2026-03-04 have no rows") {
 		t.Errorf("the warnings are %v", m.Warnings)
 	}
+	if want := "dt=2026-03-01..2026-03-03"; m.Window.String() != want {
+		t.Errorf("the window is %v, want %s", m.Window, want)
+	}
 	if m = describeSource(t, Source{Path: lake, LastPartitions: 2, Where: "x > 2 and dt < '2026-03-04'"}); len(m.Warnings) > 0 {
 		t.Errorf("rows that the condition leaves out give %v", m.Warnings)
+	}
+}
+
+func TestUnfinishedPartitions(t *testing.T) {
+	const rows, done = "y,x\n1,2\n", "dt=2026-03-01/_SUCCESS dt=2026-03-02/_SUCCESS "
+	for _, c := range []struct{ files, where, refusal string }{
+		{"dt=2026-03-03/_temporary/0/task/b.csv", "", "dt=2026-03-03: has files that are still in _temporary"},
+		{"_SUCCESS _temporary/0/task/dt=2026-03-03/b.csv", "", "dt=2026-03-03: has files that are still in _temporary"},
+		{done, "", "dt=2026-03-03: is the only partition without _SUCCESS"},
+		{done + "dt=2026-03-03/_temporary/0/b.csv", "dt < '2026-03-03'", ""},
+		{done + "dt=2026-03-03/_temporary/0/b.csv dt=2026-03-03/_SUCCESS", "", ""},
+		{"_SUCCESS _temporary/0/task/dt=2026-03-04/b.csv", "", ""},
+		{"dt=2026-03-02/_SUCCESS", "", ""},
+	} {
+		lake := dailyLake(t, 1, 2, 3)
+		for _, name := range strings.Fields(c.files) {
+			writeBelow(t, lake, name, rows)
+		}
+		for _, path := range []string{lake, lake + "/dt=*/*.csv"} {
+			_, err := List(t.Context(), Source{Path: path, Where: c.where}, Options{})
+			if (err == nil) != (c.refusal == "") || !strings.Contains(fmt.Sprint(err), c.refusal) {
+				t.Errorf("%s in %s: the error is %v, want %q", c.files, path, err, c.refusal)
+			}
+		}
+	}
+}
+
+// TestHashOfPartitionValues: it changes with the values of the rows, and not with their files or the dataset's place.
+func TestHashOfPartitionValues(t *testing.T) {
+	hashOf := func(files ...string) string {
+		return describeSource(t, Source{Path: writeBelow(t, t.TempDir(), files...)}).PartitionsSHA256
+	}
+	const one, two = "y,x\n1,2\n", "y,x\n1,2\n1,2\n"
+	first := hashOf("s=a/0.csv", two, "s=b/0.csv", one)
+	if cut := hashOf("s=a/0.csv", one, "s=a/1.csv", one, "s=b/0.csv", one); cut != first {
+		t.Error("it depends on the files")
+	}
+	if hashOf("s=a/0.csv", two, "s=c/0.csv", one) == first || hashOf("s=a/0.csv", one, "s=b/0.csv", two) == first {
+		t.Error("it does not depend on the values")
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/datashard/connector/objectstore"
+	"parley/internal/storage/datafile"
 	"parley/internal/storage/partition"
 	"parley/internal/storage/source"
 )
@@ -54,3 +55,6 @@ func (o remoteObject) Size() int64         { return o.Object().Size }
 func (o remoteObject) Modified() time.Time { return o.Object().Modified }
 func (o remoteObject) Tag() string         { return o.Object().Tag }
 func (o remoteObject) Sequential() bool    { return o.Object().Sequential }
+
+// Commit tells datashard/location whether the writer of the object has finished its directory.
+func (o remoteObject) Commit() datafile.Commit { return o.Object().Commit }

@@ -48,6 +48,9 @@ type Manifest struct {
 	Table *TableVersion `json:",omitempty"`
 	// Window says which partitions were read, nil if the dataset has none.
 	Window *Window `json:",omitempty"`
+	// PartitionsSHA256 is a hash of the values that the rows get from key=value directories, which SHA256 does not cover.
+	// It is empty if they get none.
+	PartitionsSHA256 string `json:",omitempty"`
 	// Pin identifies the files of a partitioned directory, as partition.PinOf does. It is empty for all other data.
 	Pin    string `json:",omitempty"`
 	Labels []Label

@@ -194,7 +194,7 @@ func (s *Selector) gapsOf(keys series, paths []Path) (gaps []Path) {
 	next := stepOf(keys[len(keys)-1].unit, times)
 	for i, end := range times[1:] {
 		for at := next(times[i]); at.Before(end) && len(gaps) < mostGaps; at = next(at) {
-			if p := keys.pathOf(at); s.Outlook(p) != condition.NoRow {
+			if p := keys.pathOf(at); s.Outlook(p) != condition.NoRow && !s.isEmpty(p) {
 				gaps = append(gaps, p)
 			}
 		}

@@ -20,6 +20,9 @@ func (s *Selector) noneError(dataset, key string, values []string) error {
 	case s.pin != nil:
 		return param.Errorf(param.Invalid, "%s: %w is left of those that the job began with (%s): "+
 			"restore them, or train again with --force", dataset, ErrNone, there)
+	case len(s.empty) > 0:
+		return param.Errorf(param.Invalid, "%s: %w is selected, since the files of %s=%s have no rows: wait for the data",
+			dataset, ErrNone, key, Abbreviate(s.empty))
 	case s.where != nil:
 		return param.Errorf(param.Invalid, "%s: %w meets the condition %s (%s): correct it, or wait for the data",
 			dataset, ErrNone, s.rules.Where, there)

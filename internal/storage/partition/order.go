@@ -20,9 +20,9 @@ const (
 	ByTime           // in a notation that cannot be misread, such as 2026-03-04
 	ByDayFirst       // 31-03-2026
 	ByMonthFirst
-	ByText    // byte by byte, since no value is a number or a time
-	Mixed     // as ByText, since only some values are
-	Ambiguous // as ByText, since all values are dates both with the day and with the month first
+	ByText    // since no value is a number or a time; byte by byte, unless they differ only in numbers, as w9 and w10 do
+	Mixed     // byte by byte, since only some values are numbers or times, or differ only in numbers
+	Ambiguous // byte by byte, since all values are dates both with the day and with the month first
 )
 
 var plainNumber = regexp.MustCompile(`^[-+]?[0-9]+(\.[0-9]+)?$`)
@@ -96,14 +96,15 @@ func orderOf(values []string, reading cell.Reading) Order {
 func Sort(values []string, reading cell.Reading) ([]string, Order) {
 	sorted := slices.Compact(slices.Sorted(slices.Values(values)))
 	sorted = slices.DeleteFunc(sorted, func(v string) bool { return v == Null })
-	present := slices.DeleteFunc(slices.Clone(sorted), func(v string) bool {
-		return v == "" || cell.SpellsMissing([]byte(v))
-	})
+	present := slices.DeleteFunc(slices.Clone(sorted), isMissing)
 	if len(present) == 0 {
 		return sorted, Mixed // further values would show whether these are missing ones
 	}
 	order := orderOf(present, reading)
-	if order >= ByText {
+	if order == ByText {
+		return sortText(sorted)
+	}
+	if order > ByText {
 		return sorted, order
 	}
 	ranks := make(map[string]*big.Rat, len(present))
@@ -113,6 +114,61 @@ func Sort(values []string, reading cell.Reading) ([]string, Order) {
 	slices.SortFunc(present, func(a, b string) int { return cmp.Or(ranks[a].Cmp(ranks[b]), strings.Compare(a, b)) })
 	return present, order
 }
+
+var digits = regexp.MustCompile(`[0-9]+`)
+
+// formOf returns a value without its numbers.
+func formOf(value string) string { return digits.ReplaceAllString(value, "0") }
+
+// byForm groups values by formOf, in their order.
+func byForm(values []string) map[string][]string {
+	groups := map[string][]string{}
+	for _, v := range values {
+		groups[formOf(v)] = append(groups[formOf(v)], v)
+	}
+	return groups
+}
+
+// compareNumbers compares two values of the same form by their numbers.
+func compareNumbers(a, b string) int {
+	return slices.CompareFunc(digits.FindAllString(a, -1), digits.FindAllString(b, -1), func(x, y string) int {
+		return ByNumber.rank(x).Cmp(ByNumber.rank(y))
+	})
+}
+
+// sortText is Sort for text, which is given in the order of its bytes.
+func sortText(sorted []string) ([]string, Order) {
+	groups := byForm(sorted)
+	if len(groups) == 1 {
+		slices.SortStableFunc(sorted, compareNumbers)
+	}
+	for _, group := range groups {
+		if len(groups) > 1 && !slices.IsSortedFunc(group, compareNumbers) {
+			return sorted, Mixed
+		}
+	}
+	return sorted, ByText
+}
+
+// strayValue returns a value of the rarest form and one of the commonest, for the message about Mixed values. Spellings of
+// a missing value do not count. Both are "" if there are no others.
+func strayValue(values []string) (odd, usual string) {
+	values = slices.DeleteFunc(slices.Clone(values), isMissing)
+	if len(values) == 0 {
+		return "", ""
+	}
+	groups := byForm(values)
+	weight := func(v string) int {
+		if plainNumber.MatchString(v) || IsTime(v) {
+			return len(groups[formOf(v)]) + len(values)
+		}
+		return len(groups[formOf(v)])
+	}
+	byWeight := func(a, b string) int { return cmp.Compare(weight(a), weight(b)) }
+	return slices.MinFunc(values, byWeight), slices.MaxFunc(values, byWeight)
+}
+
+func isMissing(value string) bool { return value == "" || cell.SpellsMissing([]byte(value)) }
 
 // Before reports whether the value a comes before b. others are further values of their key, which may settle the
 // order. It is false if that remains ambiguous.

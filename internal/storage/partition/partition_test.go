@@ -30,6 +30,8 @@ func TestSort(t *testing.T) {
 		{"02-01-2026 01-02-2026", nil, cell.DayFirst, ByDayFirst},
 		{"EU NA US", []string{Null}, "", ByText},
 		{"10 9 old", nil, "", Mixed},
+		{"2025-W52 2026-W9 2026-W10", nil, "", ByText},
+		{"w10 w10_old w9", nil, "", Mixed},
 	} {
 		want := strings.Fields(c.ascending)
 		values := slices.Concat(want, c.dropped, want)
@@ -145,7 +147,9 @@ func TestOnlySelectedDirectoriesAreListed(t *testing.T) {
 func TestLast(t *testing.T) {
 	for _, c := range []struct{ tree, where, want string }{
 		{"d=9/a d=10/a d=tmp/empty", "", "d=10/a"}, // what has no data does not decide the order
-		{"d=9/a d=10/a d=0x/a", "", "d=9/a"},
+		{"d=9/a d=10/a d=0x/a", "", "d=0x cannot be ordered among values such as 10"},
+		{"d=2026-03-04/a d=latest/a", "", "d=latest cannot be ordered"},
+		{"d=w9/a d=w10/a", "", "d=w10/a"},
 		{"d=9/a d=10/a d=NULL/a", "", "d=10/a"},
 		{"d=9/a d=10/a d=old/a", "d != 'old'", "d=10/a"},
 		{"d=30-12-2025/a d=01-01-2026/a d=02-01-2026/a", "", "d=02-01-2026/a"},

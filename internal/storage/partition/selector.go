@@ -26,6 +26,7 @@ type Selector struct {
 	rules Rules
 	where *condition.Untyped // or nil
 	pin   *pin               // or nil
+	empty []string           // values of the outermost key whose files have no rows
 }
 
 // NewSelector returns nil if the rules select all partitions. A malformed condition counts as none: the reader of the
@@ -39,6 +40,14 @@ func NewSelector(r Rules) *Selector {
 		return nil
 	}
 	return s
+}
+
+// Without returns a selector that also passes over some values of the outermost key, whose files have no rows. s must not
+// be nil.
+func (s *Selector) Without(values []string) *Selector {
+	without := *s
+	without.empty = slices.Concat(s.empty, values)
+	return &without
 }
 
 // last returns how many of the greatest values are still to be chosen, or 0 for all.
@@ -78,7 +87,11 @@ func (s *Selector) admits(p Path) bool {
 	if s != nil && s.pin != nil && len(p.Keys) > 0 && !s.pin.values[shortHash(p.Values[0])] {
 		return false
 	}
-	return s.Outlook(p) != condition.NoRow
+	return !s.isEmpty(p) && s.Outlook(p) != condition.NoRow
+}
+
+func (s *Selector) isEmpty(p Path) bool {
+	return s != nil && len(p.Keys) > 0 && slices.Contains(s.empty, p.Values[0])
 }
 
 // sort is Sort for values of a key.
@@ -152,6 +165,12 @@ func (s *Selector) keepLast(c *Choice, files []File, order Order) error {
 	if order == Ambiguous && len(c.Values) > s.last() {
 		return fmt.Errorf("the dates of %s, such as %s, may have the day or the month first: set data.read.%[1]s to "+
 			"d/m/y or m/d/y", c.Key, c.Values[0])
+	}
+	if order == Mixed && len(c.Values) > s.last() {
+		if odd, usual := strayValue(c.Values); odd != "" {
+			return fmt.Errorf("%s=%s cannot be ordered among values such as %s: rename its directory, or leave it out "+
+				"with where: \"%[1]s != '%[2]s'\"", c.Key, odd, usual)
+		}
 	}
 	c.Values = c.Values[max(0, len(c.Values)-s.last()):]
 	last := table.NewIndex(c.Values)

@@ -63,12 +63,15 @@ func isGlob(key string) bool { return strings.ContainsAny(key, "*?[") }
 func (r *Remote) below(ctx context.Context, s listableStore, at location,
 	selected *partition.Selector) ([]Object, error) {
 	table, unfinished := "", false
+	var markers datafile.Markers
 	objects, err := r.listSelected(ctx, s, at, at.key, "", selected, func(key string) bool {
+		markers.Add(key)
 		rest := strings.TrimPrefix(key, at.key)
 		table = cmp.Or(table, datafile.TableOf(rest))
 		unfinished = unfinished || path.Base(key) == datafile.Unfinished
 		return !datafile.IsSidecar(rest)
 	})
+	setCommits(objects, at, &markers)
 	if table != "" {
 		err = datafile.RefuseTable(at.name, table)
 	}
@@ -79,6 +82,14 @@ func (r *Remote) below(ctx context.Context, s listableStore, at location,
 		err = missing("%s: there are no objects under it (those with a path segment that begins with . or _ are ignored): correct the URL", at.name)
 	}
 	return objects, err
+}
+
+// setCommits sets Object.Commit from the markers among the keys of the bucket.
+func setCommits(objects []Object, at location, markers *datafile.Markers) {
+	bucket := at.with("").name
+	for i, o := range objects {
+		objects[i].Commit = markers.Of(strings.TrimPrefix(o.Name, bucket))
+	}
 }
 
 func refuseUnfinished(name string) error {
@@ -97,7 +108,9 @@ func (r *Remote) matching(ctx context.Context, s listableStore, at location,
 	shown := path.Base(at.key)[:1]
 	tables := map[string]string{} // table formats by root directory
 	unfinished := map[string]bool{}
+	var markers datafile.Markers
 	wanted := func(key string) bool {
+		markers.Add(key)
 		if kind := datafile.TableOf(key); kind != "" {
 			tables[datafile.TableRoot(key)] = kind
 		}
@@ -113,6 +126,7 @@ func (r *Remote) matching(ctx context.Context, s listableStore, at location,
 	} else {
 		objects, err = r.list(ctx, s, at, prefix, false, wanted)
 	}
+	setCommits(objects, at, &markers)
 	if folder, base := path.Split(prefix); base != "" && !deep && len(objects) > 0 { // the listing has not covered the marker file
 		_, missing := r.probe(ctx, s, at.with(folder+datafile.Unfinished))
 		unfinished[folder] = missing == nil

@@ -21,6 +21,7 @@ func (r *Remote) listSelected(ctx context.Context, s listableStore, at location,
 	}
 	root := prefix[:strings.LastIndexByte(prefix, '/')+1]
 	var mu sync.Mutex // wanted is not safe for concurrent use
+	temporary, hasTemporary := root+datafile.Temporary+"/", false
 	listLevel := func(dir string) (level partition.Level[Object], err error) {
 		level.Files, err = r.list(ctx, s, at, dir, false, func(key string) bool {
 			if strings.HasSuffix(key, "/") && mayEnter(key, pattern) {
@@ -28,6 +29,7 @@ func (r *Remote) listSelected(ctx context.Context, s listableStore, at location,
 			}
 			mu.Lock()
 			defer mu.Unlock()
+			hasTemporary = hasTemporary || key == temporary
 			return wanted(key)
 		})
 		slices.Sort(level.Directories)
@@ -36,6 +38,9 @@ func (r *Remote) listSelected(ctx context.Context, s listableStore, at location,
 		return level, err
 	}
 	objects, err := partition.Walk(selected, at.name, root, listLevel)
+	if err == nil && hasTemporary { // its keys say which partitions are being written
+		_, err = r.list(ctx, s, at, temporary, true, wanted)
+	}
 	sortByName(objects)
 	return objects, err
 }

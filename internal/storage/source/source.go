@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"parley/internal/param"
+	"parley/internal/storage/datafile"
 	"parley/internal/storage/partition"
 )
 
@@ -45,6 +46,8 @@ type Object struct {
 	// [File.Stream] unpacks it, and Size is what is stored. Such an object is Sequential.
 	// Only an object that was asked for by its name is known to be packed.
 	Packed bool
+	// Commit says whether its writer has finished its directory. It is known for objects below a prefix or of a glob.
+	Commit datafile.Commit
 
 	address string // the full URL, which may hold credentials
 }
