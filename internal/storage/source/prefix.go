@@ -41,10 +41,20 @@ func (p *Prefix) object(name string) location { return p.at.with(p.at.key + name
 // Write creates an object atomically, buffering 16 MB at a time. After an error it may exist all the same, if the last
 // response was lost.
 func (p *Prefix) Write(ctx context.Context, name string, write func(io.Writer) error) error {
+	return p.upload(ctx, name, false, write)
+}
+
+// Create is Write, but never replaces an object: the error is then fs.ErrExist. It is a conditional write.
+func (p *Prefix) Create(ctx context.Context, name string, write func(io.Writer) error) error {
+	return p.upload(ctx, name, true, write)
+}
+
+func (p *Prefix) upload(ctx context.Context, name string, exclusive bool, write func(io.Writer) error) error {
 	u, err := p.remote.Create(ctx, p.object(name).name)
 	if err != nil {
 		return err
 	}
+	u.exclusive = exclusive
 	if err := write(u); err != nil {
 		u.Abort() // err says more
 		return param.Errorf(param.KindOf(err), "write %s: %w", p.object(name).name, err)

@@ -8,6 +8,9 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
 	"strings"
 
 	"github.com/minio/minio-go/v7"
@@ -32,6 +35,8 @@ type Upload struct {
 	ctx    context.Context
 	store  *s3Store
 	at     location
+	// exclusive says that the upload must not replace an object. Commit then fails with fs.ErrExist.
+	exclusive bool
 
 	id    string // of the multipart upload, once there is more than a part
 	parts []minio.CompletePart
@@ -164,31 +169,83 @@ func (u *Upload) Commit() error {
 // whole uploads an object that fits into one part.
 func (u *Upload) whole() error {
 	sum := sum(u.part)
-	return u.retry(func() error {
-		_, err := u.store.of(u.at.bucket).PutObject(u.ctx, u.at.bucket, u.at.key, bytes.NewReader(u.part), int64(len(u.part)), sum, "", u.store.writing)
+	return u.finish(u.store.writing, func(options minio.PutObjectOptions) error {
+		_, err := u.store.of(u.at.bucket).PutObject(u.ctx, u.at.bucket, u.at.key, bytes.NewReader(u.part), int64(len(u.part)), sum, "", options)
 		return err
 	})
 }
 
-// complete assembles the object from its uploaded parts. If the response is lost, the retry fails with NoSuchUpload,
-// which counts as success if the object exists.
+// complete assembles the object from its uploaded parts.
 func (u *Upload) complete() error {
-	again := false
-	return u.retry(func() error {
-		_, err := u.store.of(u.at.bucket).CompleteMultipartUpload(u.ctx, u.at.bucket, u.at.key, u.id, u.parts, minio.PutObjectOptions{})
-		var refusal minio.ErrorResponse
-		if again && errors.As(err, &refusal) && refusal.Code == minio.NoSuchUpload && u.isThere() {
-			return nil
-		}
-		again = true
+	return u.finish(minio.PutObjectOptions{}, func(options minio.PutObjectOptions) error {
+		_, err := u.store.of(u.at.bucket).CompleteMultipartUpload(u.ctx, u.at.bucket, u.at.key, u.id, u.parts, options)
 		return err
 	})
 }
 
-// isThere reports whether the object exists with the upload's size and number of parts.
+// finish makes the request by which the object appears, until it succeeds. If its response is lost, the retry is refused,
+// since the parts are gone or the object exists. That counts as success if the object is the upload's.
+func (u *Upload) finish(options minio.PutObjectOptions, request func(minio.PutObjectOptions) error) error {
+	isRetry := false
+	return u.remote.retry(u.ctx, u.at.name, func() error {
+		err := u.conditionally(options, request)
+		refusal, _ := errors.AsType[minio.ErrorResponse](err)
+		exists := u.exclusive && refusal.StatusCode == http.StatusPreconditionFailed
+		mayBeOwn := isRetry && (exists || refusal.Code == minio.NoSuchUpload)
+		isRetry = true
+		switch {
+		case mayBeOwn && u.isThere():
+			return nil
+		case exists:
+			return param.Errorf(param.Retryable, "%s: %w", u.at.name, fs.ErrExist)
+		case u.exclusive && refusal.StatusCode == http.StatusConflict: // S3 asks to retry after concurrent requests
+			return &transientError{err: param.Errorf(param.Retryable, "the server returned 409 (%s)", refusal.Code)}
+		}
+		return u.store.explain(u.at, err)
+	})
+}
+
+// conditionally makes a request, with If-None-Match if the upload is exclusive. If the store does not implement that
+// header, it looks for the object first, which is not atomic.
+func (u *Upload) conditionally(options minio.PutObjectOptions, request func(minio.PutObjectOptions) error) error {
+	if !u.exclusive {
+		return request(options)
+	}
+	conditional := options
+	conditional.SetMatchETagExcept("*")
+	err := request(conditional)
+	if minio.ToErrorResponse(err).StatusCode != http.StatusNotImplemented {
+		return err
+	}
+	_, err = u.store.of(u.at.bucket).StatObject(u.ctx, u.at.bucket, u.at.key, u.store.reading())
+	switch {
+	case err == nil:
+		return minio.ErrorResponse{StatusCode: http.StatusPreconditionFailed, Code: minio.PreconditionFailed}
+	case minio.ToErrorResponse(err).StatusCode != http.StatusNotFound:
+		return err
+	}
+	return request(options)
+}
+
+// isThere reports whether the object exists with the upload's content. Of a multipart upload it compares only the size and
+// the number of parts.
 func (u *Upload) isThere() bool {
-	info, err := u.store.of(u.at.bucket).StatObject(u.ctx, u.at.bucket, u.at.key, u.store.reading())
-	return err == nil && info.Size == u.size && strings.HasSuffix(info.ETag, fmt.Sprintf("-%d", len(u.parts)))
+	client := u.store.of(u.at.bucket)
+	if u.id != "" {
+		info, err := client.StatObject(u.ctx, u.at.bucket, u.at.key, u.store.reading())
+		return err == nil && info.Size == u.size && strings.HasSuffix(info.ETag, fmt.Sprintf("-%d", len(u.parts)))
+	}
+	var stored []byte // the ETag would not do: that of an encrypted object is no hash of its content
+	err := u.retry(func() error {
+		body, _, _, err := client.GetObject(u.ctx, u.at.bucket, u.at.key, u.store.reading())
+		if err != nil {
+			return err
+		}
+		defer body.Close() // read only
+		stored, err = io.ReadAll(io.LimitReader(body, u.size+1))
+		return err
+	})
+	return err == nil && bytes.Equal(stored, u.part)
 }
 
 // Abort cancels the upload unless it was committed, and deletes its parts even if the context has ended. After an
