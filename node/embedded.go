@@ -15,7 +15,7 @@ import (
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/storage/diskspace"
-	"parley/internal/storage/scratch"
+	"parley/internal/storage/tempdir"
 	"parley/node/agent"
 )
 
@@ -36,7 +36,7 @@ type Embedded struct {
 // temporary files live in a temporary directory that Run removes; blocks, which may
 // be nil, keeps parsed rows.
 func NewEmbedded(servers, trainers int, version string, blocks datashard.BlockCache, logger *slog.Logger) (*Embedded, error) {
-	dir, err := os.MkdirTemp(scratch.TempDir(), "parley-")
+	dir, err := tempdir.Make("", "parley-")
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +63,7 @@ func NewEmbedded(servers, trainers int, version string, blocks datashard.BlockCa
 		err = add(fmt.Sprintf("trainer-%d", i), Trainer)
 	}
 	if err != nil {
-		os.RemoveAll(dir)
+		tempdir.Remove(dir)
 		return nil, err
 	}
 	return e, nil
@@ -92,7 +92,7 @@ func (e *Embedded) SaveNear(dir string) {
 	}
 	spare := sync.OnceValues(func() (_ string, err error) {
 		if err = os.MkdirAll(dir, 0o755); err == nil {
-			e.spare, err = os.MkdirTemp(dir, ".parley-saving-")
+			e.spare, err = tempdir.Make(dir, ".parley-saving-")
 		}
 		return e.spare, err
 	})
@@ -128,13 +128,13 @@ func (e *Embedded) Close() {
 	for _, n := range e.nodes {
 		n.Close()
 	}
-	os.RemoveAll(e.dir)
+	tempdir.Remove(e.dir)
 }
 
 // Run works until ctx ends.
 func (e *Embedded) Run(ctx context.Context) error {
-	defer os.RemoveAll(e.dir)
-	defer func() { os.RemoveAll(e.spare) }()
+	defer tempdir.Remove(e.dir)
+	defer func() { tempdir.Remove(e.spare) }()
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return e.nodes[0].Run(ctx) })
 	// Register the coordinator's node first. Otherwise a short job could end before that node is a member, and a server

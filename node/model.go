@@ -13,6 +13,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/artifact/versions"
 	"parley/internal/storage/source"
+	"parley/internal/storage/tempdir"
 )
 
 // Model returns the local directory of a model: a directory is returned as it is; the
@@ -22,10 +23,10 @@ func (r *Remote) Model(ctx context.Context, name, within string) (dir string, en
 	if !strings.Contains(name, "://") {
 		return name, func() {}, nil
 	}
-	if dir, err = os.MkdirTemp(within, "parley-model-"); err != nil {
+	if dir, err = tempdir.Make(within, "parley-model-"); err != nil {
 		return "", nil, err
 	}
-	end = func() { os.RemoveAll(dir) }
+	end = func() { tempdir.Remove(dir) }
 	if err = r.download(ctx, name, dir); err != nil {
 		end()
 		return "", nil, err

@@ -15,7 +15,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/process/panics"
-	"parley/internal/storage/scratch"
+	"parley/internal/storage/tempdir"
 	"parley/node/exit"
 	"parley/runner/selection"
 	"parley/runner/survey"
@@ -152,8 +152,8 @@ func (c *chooser) onSample(ctx context.Context, sample []byte, search func() err
 		fast := zstd.WithEncoderLevel(zstd.SpeedFastest)
 		sample = panics.Must(zstd.NewWriter(nil, fast, zstd.WithEncoderConcurrency(1))).EncodeAll(sample, nil)
 	}
-	if c.dir, err = os.MkdirTemp(scratch.TempDir(), "parley-sample-"); err == nil {
-		defer os.RemoveAll(c.dir)
+	if c.dir, err = tempdir.Make("", "parley-sample-"); err == nil {
+		defer tempdir.Remove(c.dir)
 		err = os.WriteFile(filepath.Join(c.dir, sampleFile), sample, 0o600)
 	}
 	if err != nil {

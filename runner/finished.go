@@ -16,6 +16,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/plan"
+	"parley/internal/storage/tempdir"
 	"parley/node/access"
 	"parley/node/client"
 	"parley/node/exit"
@@ -125,14 +126,20 @@ func (r *run) finishedReport(ctx context.Context, j *job.Job) (report *artifact.
 	trained, _ := model.MadeBy() // verifyFinished reports a damaged model
 	j = new(*withModuleOf(j, trained))
 	j.Data.Rules = earlier.Data.Rules // its hashes are those of the rows as its release has read them
-	if changed, err := r.dataChanged(ctx, j, j.Data.Train, model.DataSHA256, began, trainMoved); err != nil || changed {
+	report, err = artifact.ReadReport(dir)
+	hasReport := err == nil && report.ModelSHA256 == model.SHA256()
+	rows := artifact.RowsHash{Cells: model.DataSHA256}
+	if hasReport {
+		rows.Partitions = report.PartitionsSHA256
+	}
+	if changed, err := r.dataChanged(ctx, j, j.Data.Train, rows, began, trainMoved); err != nil || changed {
 		return nil, false, cmp.Or(err, another("other data"))
 	}
-	if report, err = artifact.ReadReport(dir); err != nil || report.ModelSHA256 != model.SHA256() {
+	if !hasReport {
 		return nil, true, nil
 	}
 	if j.Data.Test != nil && report.TestSHA256 != "" {
-		if changed, err := r.dataChanged(ctx, j, *j.Data.Test, report.TestSHA256, began, testMoved); err != nil ||
+		if changed, err := r.dataChanged(ctx, j, *j.Data.Test, report.TestRows(), began, testMoved); err != nil ||
 			changed {
 			return nil, false, cmp.Or(err, another("other test data"))
 		}
@@ -163,12 +170,12 @@ func (r *run) localResults(ctx context.Context, output string) (dir string, remo
 	defer remote.Close()
 	store, err := remote.Checkpoints(output)
 	if err == nil {
-		dir, err = os.MkdirTemp("", "parley-results-")
+		dir, err = tempdir.Make("", "parley-results-")
 	}
 	if err != nil {
 		return "", nil, err
 	}
-	remove = func() { os.RemoveAll(dir) }
+	remove = func() { tempdir.Remove(dir) }
 	err = os.Mkdir(filepath.Join(dir, artifact.ModelDir), 0o700)
 	for _, name := range []string{path.Join(artifact.ModelDir, artifact.ModelFile), artifact.JobFile,
 		artifact.EventsFile, artifact.ReportFile} {
@@ -209,7 +216,7 @@ const rereadLimit = 256 << 20
 // dataChanged reports whether the rows of a source no longer have the hash that a job found when it began. Large data
 // is read only if its files have changed or moved since. If data that has not moved cannot be compared, it warns and
 // returns false.
-func (r *run) dataChanged(ctx context.Context, j *job.Job, s job.Source, hash string, began time.Time,
+func (r *run) dataChanged(ctx context.Context, j *job.Job, s job.Source, hash artifact.RowsHash, began time.Time,
 	moved bool) (bool, error) {
 	remote := r.storage.Remote()
 	defer remote.Close()
@@ -220,7 +227,7 @@ func (r *run) dataChanged(ctx context.Context, j *job.Job, s job.Source, hash st
 		files, _ := scanner.Listing().Revision() // without one, the files do not count as changed
 		if moved || scanner.Listing().StoredBytes() <= rereadLimit || files.Exact && files.Changed.After(began) {
 			found, err := scanner.Scan(ctx)
-			return err == nil && found.Manifest.SHA256 != hash, err
+			return err == nil && !rowsHashOf(found.Manifest).Matches(hash), err
 		}
 	}
 	if moved {

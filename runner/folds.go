@@ -13,7 +13,7 @@ import (
 	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/job"
 	"parley/internal/param"
-	"parley/internal/storage/scratch"
+	"parley/internal/storage/tempdir"
 	"parley/node/access"
 	"parley/node/exit"
 	"parley/predict"
@@ -53,7 +53,7 @@ func (r *run) checkFolds(j *job.Job) error {
 
 // crossValidate trains and measures the job on each of its folds.
 func (s *submission) crossValidate(ctx context.Context) (err error) {
-	if s.folds.dir, err = os.MkdirTemp(scratch.TempDir(), "parley-folds-"); err != nil {
+	if s.folds.dir, err = tempdir.Make("", "parley-folds-"); err != nil {
 		return err
 	}
 	fits := make([]*tune.FoldRun, s.Folds)
@@ -82,7 +82,7 @@ func (s *submission) crossValidate(ctx context.Context) (err error) {
 	})
 }
 
-func (c *crossValidation) remove() { os.RemoveAll(c.dir) }
+func (c *crossValidation) remove() { tempdir.Remove(c.dir) }
 
 // foldJob returns the job that holds out one fold, in place of the job's own holdout or test data.
 func foldJob(j job.Job, fold, folds int) *job.Job {

@@ -10,6 +10,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/node/exit"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -39,7 +40,11 @@ func (s *submission) submitOnce(ctx context.Context) (*Result, error) {
 			s.continues = true
 			continue
 		}
-		if s.isSuperseded(ctx, known) {
+		superseded, err := s.isSuperseded(ctx, known)
+		if err != nil {
+			return nil, err
+		}
+		if superseded {
 			// The checkpoints are those of other rows. Only a job that publishes knows to pass them over.
 			s.continues = continuedAtFirst && s.job.Publishes()
 			continue
@@ -55,11 +60,11 @@ func (s *submission) submitOnce(ctx context.Context) (*Result, error) {
 }
 
 // isSuperseded reports whether a job of the same name has finished, and has to be trained again because its rows have
-// changed since. That takes --force or run.publish. Without them, it only warns.
-func (s *submission) isSuperseded(ctx context.Context, known *parleyv1.JobStatus) bool {
+// changed since. That takes --force or run.publish. Without them, it is an error.
+func (s *submission) isSuperseded(ctx context.Context, known *parleyv1.JobStatus) (bool, error) {
 	report := new(artifact.Report)
 	if s.job.IsStream() || json.Unmarshal(known.GetReport(), report) != nil { // a job has a report once it is done
-		return false
+		return false, nil
 	}
 	id, data := known.GetJob(), job.Shown(s.job.Data.Train.Path)
 	s.rows.readAs(trainedJob(s.job.Output))
@@ -67,17 +72,17 @@ func (s *submission) isSuperseded(ctx context.Context, known *parleyv1.JobStatus
 	switch {
 	case ctx.Err() != nil: // following the job reports the interruption
 	case s.job.Publishes() && (err != nil || isOutdated(s.history, s.job, report)):
-		return true // if the rows are the same after all, no version is added
+		return true, nil // if the rows are the same after all, no version is added
 	case err != nil:
 		s.warnf("job %s has finished, and this machine cannot tell whether the rows of %s have changed since: if they "+
 			"have, give --once another name. The cause is: %v", id, data, err)
 	case same:
 	case s.Force || s.job.Publishes():
 		s.notef("--once %s: the rows have changed since job %s, so they are trained again", s.Once, id)
-		return true
+		return true, nil
 	default:
-		s.warnf("the rows have changed since job %s has finished, so its model is out of date: add --force to train it "+
-			"again", id)
+		return false, exit.Usagef("the rows have changed since job %s has finished, so its model is out of date: add --force "+
+			"to train it again, or get that model with parley job fetch", id)
 	}
-	return false
+	return false, nil
 }

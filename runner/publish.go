@@ -73,16 +73,22 @@ func (s *submission) earlierRun(ctx context.Context) *artifact.Report {
 }
 
 // repeat ends a run that has the job and the rows of an earlier one. If that one was rejected by other requirements, its
-// model is judged again. repeat returns nil if it has to be trained again for that.
+// model is judged again. repeat returns nil if the job has to be trained after all.
 func (s *submission) repeat(ctx context.Context, earlier *artifact.Report) (_ *Result, err error) {
 	p, requirements := earlier.Publication, s.job.Run.Publish.Requirements()
+	if s.history.IsSuperseded(earlier) {
+		s.notef("version %d has this job and these rows, but a later run has replaced it", p.Version)
+		return nil, nil
+	}
 	if err := s.checkHasFolds(earlier); err != nil {
 		return nil, err
 	}
 	switch {
 	case p.Published:
 		s.warnf("nothing is trained, since version %d has this job and these rows; --force trains it again", p.Version)
-		s.warnIfSuperseded(earlier)
+		if err := s.output.Versions.FinishPruning(ctx, s.history, earlier, s.job.Run.Publish); err != nil {
+			return nil, err
+		}
 	case p.WasJudgedBy(requirements):
 		s.warnf("nothing is trained, since the rejected model has this job and these rows; --force trains it again")
 	case s.history.IsOutdated(p, requirements.Compares()):
@@ -100,18 +106,22 @@ func (s *submission) repeat(ctx context.Context, earlier *artifact.Report) (_ *R
 	return s.repeatedResult(ctx, earlier)
 }
 
-// warnIfSuperseded warns if a later job has published another model than that of a run which is repeated. Then the data or
-// the job has been changed back, and the model of the change that was undone is still in use. After a rollback or a
-// promotion, someone has chosen the current version.
-func (s *submission) warnIfSuperseded(repeated *artifact.Report) {
-	current := s.history.Versions[len(s.history.Versions)-1]
-	p := current.Report.Publication
-	if current.Report.ModelSHA256 == repeated.ModelSHA256 || p == nil || p.RollbackOf > 0 || p.PromotedFrom != "" {
-		return
+// checkHasNoVersions refuses a job without run.publish if its output has versions. Its model would not be the current one.
+func (s *submission) checkHasNoVersions(ctx context.Context) error {
+	if strings.Contains(s.job.Output, "://") && !s.replaces { // the job is refused anyway if there is a model
+		return nil
 	}
-	s.warnf("version %d stays the current one, although a later run has trained it with other rows or settings. If that "+
-		"was a mistake, run parley model rollback %s --to %d",
-		current.Number, access.Quoted(shortOutput(s.job)), repeated.Publication.Version)
+	remote := s.storage.Remote()
+	defer remote.Close()
+	output, err := versions.Open(s.job.Output, remote.Checkpoints)
+	if err != nil {
+		return nil // opening the output reports it
+	}
+	if list, _ := output.List(ctx); list.Current() == 0 { // a job without versions needs no permission to list
+		return nil
+	}
+	return param.Errorf(param.Invalid, "%s has published versions, which a job without run.publish cannot replace: add "+
+		"run.publish, or choose another output. parley model promote can publish the model from there", shortOutput(s.job))
 }
 
 // repeatedResult is the result of a run that has trained nothing.
@@ -178,9 +188,15 @@ func (r *Result) ModelPath() string {
 	return strings.TrimRight(r.Job.Output, "/") + "/" + artifact.ModelDir
 }
 
-// isOutdated reports whether a finished job of a cluster cannot be published any more, because it was compared with
-// another version than the current one.
+// isOutdated reports whether a finished job of a cluster cannot give the output its model any more. It was compared with
+// another version than the current one, or a later job has replaced its version.
 func isOutdated(h *versions.History, j *job.Job, report *artifact.Report) bool {
 	p := report.Publication
-	return p != nil && h.RunOfJob(p.JobID) == nil && h.IsOutdated(p, j.Run.Publish.Requirements().Compares())
+	if p == nil {
+		return false
+	}
+	if run := h.RunOfJob(p.JobID); run != nil {
+		return h.IsSuperseded(run)
+	}
+	return h.IsOutdated(p, j.Run.Publish.Requirements().Compares())
 }

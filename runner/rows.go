@@ -25,7 +25,7 @@ type presentRows struct {
 
 type presentDataset struct {
 	scanner *datashard.Scanner
-	sha256  string
+	hash    artifact.RowsHash
 	err     error // of listing or scanning
 }
 
@@ -90,15 +90,19 @@ func (p *presentRows) list(ctx context.Context, d *presentDataset, s job.Source)
 	return d.err
 }
 
-func (p *presentRows) hash(ctx context.Context, d *presentDataset, s job.Source) (string, error) {
-	if err := p.list(ctx, d, s); err != nil || d.sha256 != "" {
-		return d.sha256, err
+func (p *presentRows) hash(ctx context.Context, d *presentDataset, s job.Source) (artifact.RowsHash, error) {
+	if err := p.list(ctx, d, s); err != nil || d.hash.Cells != "" {
+		return d.hash, err
 	}
 	scan, err := d.scanner.Scan(ctx)
 	if d.err = err; err == nil {
-		d.sha256 = scan.Manifest.SHA256
+		d.hash = rowsHashOf(scan.Manifest)
 	}
-	return d.sha256, d.err
+	return d.hash, d.err
+}
+
+func rowsHashOf(m *plan.Manifest) artifact.RowsHash {
+	return artifact.RowsHash{Cells: m.SHA256, Partitions: m.PartitionsSHA256}
 }
 
 // window returns the window of the training data. It is nil if that has no partitions, or cannot be listed from here.
@@ -120,12 +124,12 @@ func (p *presentRows) match(ctx context.Context, earlier *artifact.Report) (bool
 		return false, nil
 	}
 	hash, err := p.hash(ctx, &p.train, data.Train)
-	if err != nil || hash != earlier.DataSHA256 {
+	if err != nil || !hash.Matches(earlier.TrainingRows()) {
 		return false, err
 	}
 	if data.Test == nil || earlier.TestSHA256 == "" {
 		return true, nil
 	}
 	hash, err = p.hash(ctx, &p.test, *data.Test)
-	return err == nil && hash == earlier.TestSHA256, err
+	return err == nil && hash.Matches(earlier.TestRows()), err
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"parley/internal/artifact"
+	"parley/internal/artifact/versions"
 	"parley/internal/artifact/warmstart"
 	"parley/internal/job"
 	"parley/internal/param"
@@ -37,14 +38,25 @@ func (r *run) resolveStart(ctx context.Context, j *job.Job) error {
 
 // readStart returns what a job can take from the model at its model.start_from.
 func (r *run) readStart(ctx context.Context, j *job.Job) (start *job.StartingPoint, err error) {
-	if err := r.findModel(ctx, j.Model.StartFrom); err != nil {
+	name := r.currentVersion(ctx, j.Model.StartFrom)
+	if err := r.findModel(ctx, name); err != nil {
 		return nil, err
 	}
-	err = r.withEarlier(ctx, j.Model.StartFrom, func(m *artifact.Model, report *artifact.Report) (err error) {
+	err = r.withEarlier(ctx, name, func(m *artifact.Model, report *artifact.Report) (err error) {
 		start, err = warmstart.StartingPoint(j, method.HooksOf(j), m, report)
 		return err
 	})
 	return start, err
+}
+
+// currentVersion returns the URL of the version that a URL stands for. Other names are returned as they are.
+func (r *run) currentVersion(ctx context.Context, name string) string {
+	if !strings.Contains(name, "://") {
+		return name
+	}
+	remote := r.storage.Remote()
+	defer remote.Close()
+	return versions.Resolve(ctx, name, remote.Checkpoints)
 }
 
 // withEarlier calls use with the model at a path or URL, and with its report or nil.

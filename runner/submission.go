@@ -114,6 +114,11 @@ func (s *submission) plan(ctx context.Context) (*Result, error) {
 		s.continues = j.Run.Checkpoint.Interval() > 0 && (s.continues || s.Resume || !s.Force)
 		return nil, nil
 	}
+	if !j.Run.KeepsVersions() {
+		if err := s.checkHasNoVersions(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if s.resumes() {
 		if finished, err := s.planResume(ctx); finished != nil || err != nil {
 			return finished, err

@@ -11,7 +11,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/process/clock"
 	"parley/internal/process/panics"
-	"parley/internal/storage/scratch"
+	"parley/internal/storage/tempdir"
 	"parley/node/exit"
 	"parley/runner/tune"
 )
@@ -43,7 +43,7 @@ func newTrialPool(cluster *connection) (*trialPool, error) {
 		p.room.useProcess()
 	}
 	var err error
-	p.dir, err = os.MkdirTemp(scratch.TempDir(), "parley-trials-")
+	p.dir, err = tempdir.Make("", "parley-trials-")
 	return p, err
 }
 
@@ -76,7 +76,7 @@ func (r *run) startTrials(ctx context.Context, j *job.Job, local bool) (p *trial
 
 // close stops the trials that still run, and removes all outputs.
 func (p *trialPool) close() {
-	defer os.RemoveAll(p.dir)
+	defer tempdir.Remove(p.dir)
 	for f := range p.trials {
 		p.abandon(f)
 	}

@@ -6,11 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"net/http"
 	"runtime"
 	"runtime/debug"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -47,9 +45,10 @@ type Loaded struct {
 // Loaded.Published.
 type version struct {
 	Loaded
-	number int
-	since  time.Time
-	calls  *sync.RWMutex // each call has a read lock; nil unless the model contains code
+	number   int
+	identity string // the model's artifact.Model.Identity
+	since    time.Time
+	calls    *sync.RWMutex // each call has a read lock; nil unless the model contains code
 
 	documents *corpus.Snapshot // nil without a corpus
 	readAt    time.Time        // when these were read
@@ -61,12 +60,14 @@ func (v *version) String() string { return strconv.Itoa(v.number) }
 // http.Header.Set would change their case.
 const (
 	sha256Header    = "Parley-Model-SHA256"
+	identityHeader  = "Parley-Model-Identity"
 	publishedHeader = "Parley-Model-Version"
 )
 
 // identify names the version in the headers of a response.
 func (v *version) identify(h http.Header) {
 	h[sha256Header] = []string{v.Stored.SHA256()}
+	h[identityHeader] = []string{v.identity}
 	if v.Published > 0 {
 		h[publishedHeader] = []string{strconv.Itoa(v.Published)}
 	}
@@ -251,7 +252,7 @@ var errCorpus = errors.New("--corpus")
 
 // replace serves a model in place of old, unless it is incompatible or the same. old is nil for the first version.
 func (w *reloadingModel) replace(ctx context.Context, old *version, loaded Loaded) (swapped bool, err error) {
-	next := &version{Loaded: loaded, number: 1, since: time.Now()}
+	next := &version{Loaded: loaded, number: 1, identity: loaded.Stored.Identity(), since: time.Now()}
 	if loaded.Output == predict.Named {
 		next.calls = new(sync.RWMutex)
 	}
@@ -264,7 +265,7 @@ func (w *reloadingModel) replace(ctx context.Context, old *version, loaded Loade
 	if err := warmUp(ctx, next.Model); err != nil {
 		return false, err
 	}
-	if old != nil && sameModel(old.Model, next.Model) {
+	if old != nil && old.identity == next.identity {
 		w.rejected.Store(nil)
 		if next.Published == old.Published {
 			return false, nil
@@ -297,9 +298,4 @@ func warmUp(ctx context.Context, m *predict.Model) error {
 		return param.Errorf(param.Corrupt, "%s: its prediction for an empty row is not finite: retrain it", m.Stored.Dir())
 	}
 	return nil
-}
-
-// sameModel reports whether a model is a copy of another one.
-func sameModel(a, b *predict.Model) bool {
-	return maps.Equal(a.Stored.Files, b.Stored.Files) && a.Stored.JobSHA256 == b.Stored.JobSHA256 && slices.Equal(a.Classes, b.Classes)
 }

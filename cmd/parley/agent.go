@@ -24,7 +24,7 @@ import (
 	"parley/internal/net/rpc"
 	"parley/internal/process/garbage"
 	"parley/internal/report/display"
-	"parley/internal/storage/scratch"
+	"parley/internal/storage/tempdir"
 	"parley/node"
 	"parley/node/access"
 	"parley/node/exit"
@@ -326,8 +326,8 @@ func announce(ctx context.Context, n *node.Node, within time.Duration) error {
 func defaultDataDir(bind string) (dir string, end func(), err error) {
 	port := bind[strings.LastIndexByte(bind, ':')+1:]
 	if port == "0" || port == "" {
-		dir, err = os.MkdirTemp(scratch.TempDir(), "parley-agent-")
-		return dir, func() { os.RemoveAll(dir) }, err
+		dir, err = tempdir.Make("", "parley-agent-")
+		return dir, func() { tempdir.Remove(dir) }, err
 	}
 	cache, err := os.UserCacheDir()
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 	"parley/internal/net/rpc"
 	"parley/internal/process/clock"
 	"parley/internal/report/display"
-	"parley/internal/storage/scratch"
+	"parley/internal/storage/tempdir"
 	"parley/node"
 	"parley/node/access"
 	"parley/node/client"
@@ -110,11 +110,11 @@ const (
 
 // dev starts the agents one at a time. The first is the gossip seed of all others.
 func dev(ctx context.Context, o devOptions) error {
-	dir, err := os.MkdirTemp(scratch.TempDir(), "parley-dev-")
+	dir, err := tempdir.Make("", "parley-dev-")
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir)
+	defer tempdir.Remove(dir)
 	var agents []*devAgent
 	var running sync.WaitGroup
 	defer running.Wait()

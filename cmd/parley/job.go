@@ -222,6 +222,10 @@ func fetch(ctx context.Context, cl *client.Client, id, dir string, force, asJSON
 		return err
 	}
 	found := s.GetJobs()[0]
+	if list, _ := artifact.ListVersions(filepath.Join(dir, artifact.VersionsDir)); list.Current() > 0 && found.GetStream() == nil {
+		return exit.Usagef("%s has published versions: fetch into another directory, and publish the model from there with "+
+			"parley model promote", access.ShortPath(dir))
+	}
 	if found.GetStream() != nil && found.GetReport() == nil {
 		report, err := fetchNewestVersion(ctx, cl, s, dir, force)
 		if err != nil {

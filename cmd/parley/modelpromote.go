@@ -14,8 +14,9 @@ import (
 
 // promoteResult is what parley model promote --json prints.
 type promoteResult struct {
-	Version int    `json:"version"`
-	SHA256  string `json:"model_sha256"`
+	Version  int    `json:"version"`
+	SHA256   string `json:"model_sha256"`
+	Identity string `json:"model_identity"`
 }
 
 func modelPromoteCommand() *cobra.Command {
@@ -24,9 +25,9 @@ func modelPromoteCommand() *cobra.Command {
 		Use:   "promote MODEL OUTPUT",
 		Short: "Publish a model as the next version of an output",
 		Long: `Promote copies a model into an output as its next version, and makes it the current one, so that
-parley serve --watch loads it. It checks no requirements. The model may be a rejected one, or come from
-another job. It must have the task of the current version: the same label, and for a binary classifier
-the same classes. Its kind and its features may differ.
+parley serve --watch loads it. It checks no requirements. The model may be the output's rejected one.
+Any other must have the task of the current version: the same label, and for a binary classifier the
+same classes. Its kind and its features may differ.
 
 No version is deleted, so parley model rollback undoes it. Repeating the command adds no second version.
 
@@ -42,14 +43,14 @@ found, another task, or a job is running with this output.`,
 		p := rollback.Promotion{Model: absolutePath(args[0]), Output: absolutePath(args[1]), Warn: printWarning}
 		p.Remote = storage.Remote()
 		defer p.Remote.Close()
-		version, sha256, err := rollback.Promote(c.Context(), p)
+		version, model, err := rollback.Promote(c.Context(), p)
 		switch {
 		case err != nil:
 			return err
 		case asJSON:
-			return printJSON(os.Stdout, promoteResult{version, sha256})
+			return printJSON(os.Stdout, promoteResult{version, model.SHA256(), model.Identity()})
 		}
-		display.Printf("%s is published as version %d; SHA-256 %s\n", job.Shown(args[0]), version, sha256)
+		display.Printf("%s is published as version %d; SHA-256 %s\n", job.Shown(args[0]), version, model.SHA256())
 		return nil
 	}
 	return c

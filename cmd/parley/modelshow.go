@@ -120,7 +120,10 @@ func (m shownModel) describe(j *job.Job) string {
 // describeWindow returns a space and a sentence about the partitions of the training data, or "". Only the report
 // beside the model knows them.
 func (m shownModel) describeWindow() string {
-	report, err := artifact.ReadReport(filepath.Dir(m.Dir()))
+	report, err := artifact.ReadReport(m.Dir()) // that of a version
+	if err != nil {
+		report, err = artifact.ReadReport(filepath.Dir(m.Dir()))
+	}
 	if err != nil || report.Window == nil || report.ModelSHA256 != m.SHA256() {
 		return ""
 	}

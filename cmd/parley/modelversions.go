@@ -50,9 +50,9 @@ Exit codes: 0 success; 1 the output is unavailable; 2 usage error, or the output
 		if err != nil {
 			return err
 		}
-		if history.HasOtherModel {
-			warnf("the model of %s is not its last version: a publication is unfinished, or the model was overwritten. "+
-				"The next job with run.publish finishes the publication, or keeps that model as a version", job.Shown(args[0]))
+		if history.HasForeignModel {
+			warnf("the directory model of %s has a model that is none of its versions, and is not in use. The next job with "+
+				"run.publish, rollback or promotion keeps it as a version: delete it if that is not wanted", job.Shown(args[0]))
 		}
 		r := retraining.Report{
 			Versions:   history.Summaries(),

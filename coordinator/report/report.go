@@ -89,6 +89,10 @@ func New(j *job.Job, hooks kind.Hooks, x coordinator.Result, version string, nod
 		Warnings:        x.Warnings,
 	}
 	r.Window = x.Train.Window
+	r.PartitionsSHA256 = x.Train.PartitionsSHA256
+	if x.Test != nil {
+		r.TestPartitionsSHA256 = x.Test.PartitionsSHA256
+	}
 	r.Publication = x.Publication
 	r.StartFrom = startFrom(x.Plan)
 	// Selection is set if validation has chosen this job among several drafts, the candidates.

@@ -23,6 +23,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"parley/internal/job"
@@ -167,19 +168,15 @@ func (m *Model) SHA256() string {
 }
 
 // Open reads the model.json of a finished model; path is the model's directory or
-// the output directory around it. It does not read the parameters (Params does)
+// an output directory (see Locate). It does not read the parameters (Params does)
 // and does not compare hashes (Verify does). Where there is no model the error
 // is param.Invalid, where it is damaged param.Corrupt.
 func Open(path string) (*Model, error) {
-	dir, err := locate(path)
+	dir, text, err := readModelFile(path)
 	if err != nil {
 		return nil, err
 	}
 	name := filepath.Join(dir, ModelFile)
-	text, err := readBounded(name, maxModelJSON)
-	if err != nil {
-		return nil, err
-	}
 	m := &Model{dir: dir}
 	if err := json.Unmarshal(text, m); err != nil {
 		return nil, param.Errorf(param.Corrupt, "%s: %w", name, err)
@@ -200,25 +197,55 @@ func Open(path string) (*Model, error) {
 // ErrNoModel is wrapped by the error that Open returns for a path without a model.
 var ErrNoModel = errors.New("there is no finished model here")
 
-// locate returns the directory that has the model.json, given a model's directory or an output directory.
-func locate(path string) (string, error) {
-	for _, dir := range []string{path, filepath.Join(path, ModelDir)} {
-		_, err := os.Stat(filepath.Join(dir, ModelFile))
-		if err == nil {
-			return dir, nil
-		}
-		if errors.Is(err, fs.ErrPermission) {
+// Locate returns the directory that has the model.json, given a model's directory or an output directory. An output
+// with versions stands for the current one.
+func Locate(path string) (string, error) {
+	if found, err := hasModelFile(path); found || err != nil {
+		return path, err
+	}
+	dirs := []string{filepath.Join(path, VersionsDir)}
+	if filepath.Base(path) == VersionsDir {
+		dirs = append(dirs, path)
+	}
+	for _, dir := range dirs {
+		versions, err := ListVersions(dir)
+		if err != nil {
 			return "", err
 		}
+		if current := versions.Current(); current > 0 {
+			return filepath.Join(dir, strconv.Itoa(current)), nil
+		}
 	}
-	if dir := newestVersion(filepath.Join(path, VersionsDir)); dir != "" {
-		return dir, nil
-	}
-	if dir := newestVersion(path); dir != "" && filepath.Base(path) == VersionsDir {
-		return dir, nil
+	own := filepath.Join(path, ModelDir)
+	if found, err := hasModelFile(own); found || err != nil {
+		return own, err
 	}
 	return "", param.Errorf(param.Invalid, "%s: %w: neither %s nor %s is in it",
 		path, ErrNoModel, ModelFile, filepath.Join(ModelDir, ModelFile))
+}
+
+// hasModelFile reports whether a directory has a model.json. Only a lack of permission is an error.
+func hasModelFile(dir string) (bool, error) {
+	_, err := os.Stat(filepath.Join(dir, ModelFile))
+	if errors.Is(err, fs.ErrPermission) {
+		return false, err
+	}
+	return err == nil, nil
+}
+
+// readModelFile returns the directory of a model, as Locate does, and the text of its model.json.
+func readModelFile(path string) (dir string, text []byte, err error) {
+	const tries = 3 // a publication may delete the version between the two steps
+	for range tries {
+		if dir, err = Locate(path); err != nil {
+			return "", nil, err
+		}
+		text, err = readBounded(filepath.Join(dir, ModelFile), maxModelJSON)
+		if !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+	}
+	return dir, text, err
 }
 
 // readBounded returns the content of a file of at most limit bytes.

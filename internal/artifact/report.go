@@ -53,6 +53,9 @@ type Report struct {
 	HoldoutKeys *HoldoutKeys `json:"holdout_keys,omitempty"`
 	// Window says which partitions of data.train the job has read, if it has any.
 	Window *plan.Window `json:"window,omitempty"`
+	// PartitionsSHA256 and TestPartitionsSHA256 are plan.Manifest.PartitionsSHA256 of data.train and data.test.
+	PartitionsSHA256     string `json:"partitions_sha256,omitempty"`
+	TestPartitionsSHA256 string `json:"test_partitions_sha256,omitempty"`
 	// Publication is set for a batch job with run.publish, and for the rejected model of a stream.
 	Publication *Publication `json:"publication,omitempty"`
 	// StartFrom is set if the job has found a model at model.start_from that suits it.

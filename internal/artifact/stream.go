@@ -1,11 +1,7 @@
 package artifact
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"parley/internal/plan"
@@ -134,33 +130,4 @@ type ColumnDrift struct {
 	Chance  bool    `json:"chance,omitempty"`
 	Unseen  *int64  `json:"unseen"`
 	Missing int64   `json:"missing"`
-}
-
-// VersionsDir is the directory, in the output of a job with run.publish, that has a numbered directory for each published model.
-const VersionsDir = "versions"
-
-// VersionPath returns where a version is in an output. With a job's id for the output, it is the name under which
-// a cluster serves that version.
-func VersionPath(output string, version int) string {
-	return strings.TrimRight(output, "/") + "/" + VersionsDir + "/" + strconv.Itoa(version)
-}
-
-// VersionOf returns the number that a name in VersionsDir stands for, if any.
-func VersionOf(name string) (int, bool) {
-	n, err := strconv.Atoi(name)
-	return n, err == nil && n > 0 && strconv.Itoa(n) == name
-}
-
-// newestVersion returns the model with the highest number in a directory of versions, or "" if there is none.
-func newestVersion(path string) (dir string) {
-	entries, _ := os.ReadDir(path) // the caller reports that there is no model
-	newest := 0
-	for _, e := range entries {
-		if n, ok := VersionOf(e.Name()); ok && n > newest {
-			if _, err := os.Stat(filepath.Join(path, e.Name(), ModelFile)); err == nil {
-				newest, dir = n, filepath.Join(path, e.Name())
-			}
-		}
-	}
-	return dir
 }

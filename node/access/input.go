@@ -17,7 +17,7 @@ import (
 	"parley/datashard/connector/store"
 	"parley/internal/job"
 	"parley/internal/storage/datafile"
-	"parley/internal/storage/scratch"
+	"parley/internal/storage/tempdir"
 	"parley/node/exit"
 )
 
@@ -81,7 +81,7 @@ func (in *Input) open(ctx context.Context, stdin io.Reader, r *StoreRequest) (er
 		defer f.Close() // read only
 		in.Name, from = path, f
 	}
-	if in.Dir, err = os.MkdirTemp(scratch.TempDir(), "parley-input-"); err == nil {
+	if in.Dir, err = tempdir.Make("", "parley-input-"); err == nil {
 		in.Path, err = copyWithin(ctx, filepath.Join(in.Dir, filepath.Base(in.Name)), from)
 	}
 	if err != nil {
@@ -103,7 +103,7 @@ func (in *Input) locate(ctx context.Context, r *StoreRequest) error {
 
 // fetch writes the rows of a database to temporary files.
 func (in *Input) fetch(ctx context.Context, r store.Request) (err error) {
-	if in.Dir, err = os.MkdirTemp(scratch.TempDir(), "parley-input-"); err != nil {
+	if in.Dir, err = tempdir.Make("", "parley-input-"); err != nil {
 		return err
 	}
 	r.URL, r.Parts = in.Path, runtime.NumCPU()
@@ -128,7 +128,7 @@ func (in *Input) fetch(ctx context.Context, r store.Request) (err error) {
 
 // run writes the output of a command to a file.
 func (in *Input) run(ctx context.Context, command string) (err error) {
-	if in.Dir, err = os.MkdirTemp(scratch.TempDir(), "parley-input-"); err != nil {
+	if in.Dir, err = tempdir.Make("", "parley-input-"); err != nil {
 		return err
 	}
 	in.Name = in.Path
@@ -178,7 +178,7 @@ func copyTo(name string, from io.Reader) (string, error) {
 // Close removes the copy.
 func (in *Input) Close() {
 	if in.Dir != "" {
-		os.RemoveAll(in.Dir)
+		tempdir.Remove(in.Dir)
 	}
 }
 

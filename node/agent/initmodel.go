@@ -67,8 +67,9 @@ func (a *Agent) mayRead(model string) error {
 	if policy.Read(model) != nil {
 		return a.config.Permit.Read(model) // whose error lists only --data-roots
 	}
-	for _, folder := range []string{model, filepath.Join(model, artifact.ModelDir)} {
-		// Errors are ignored: a URL has no directory, and opening the model reports what is missing.
+	// Errors are ignored: a URL has no directory, and opening the model reports what is missing.
+	dir, _ := artifact.Locate(model)
+	for _, folder := range []string{model, filepath.Join(model, artifact.ModelDir), dir} {
 		files, _ := os.ReadDir(folder)
 		for _, f := range files {
 			if f.IsDir() {

@@ -16,8 +16,8 @@ import (
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/storage/diskspace"
-	"parley/internal/storage/scratch"
 	"parley/internal/storage/source"
+	"parley/internal/storage/tempdir"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -48,7 +48,7 @@ func OpenOutput(ctx context.Context, output string, force bool, options source.O
 	o := &Output{url: strings.TrimRight(output, "/"), remote: source.New(options)}
 	err := o.probe(ctx, force)
 	if err == nil {
-		o.Dir, err = os.MkdirTemp(scratch.TempDir(), "parley-output-")
+		o.Dir, err = tempdir.Make("", "parley-output-")
 	}
 	if err != nil {
 		o.remote.Close()
@@ -129,7 +129,7 @@ func (o *Output) uploadFile(ctx context.Context, name string) error {
 // Close removes what was collected, and releases the lock. Further calls do nothing.
 func (o *Output) Close() {
 	if o.url != "" || o.stored {
-		os.RemoveAll(o.Dir)
+		tempdir.Remove(o.Dir)
 	}
 	if o.unlock != nil {
 		o.unlock()

@@ -13,8 +13,8 @@ import (
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/storage/checkpoint"
-	"parley/internal/storage/scratch"
 	"parley/internal/storage/source"
+	"parley/internal/storage/tempdir"
 )
 
 // CandidateDir is the directory, in a local output, that collects the results of a batch job with run.publish. So the
@@ -28,7 +28,7 @@ func OpenVersions(ctx context.Context, j *job.Job, options source.Options) (o *O
 	if strings.Contains(j.Output, "://") {
 		// A store that cannot be written fails when the lock is taken.
 		o.url, o.remote = strings.TrimRight(j.Output, "/"), source.New(options)
-		o.Dir, err = os.MkdirTemp(scratch.TempDir(), "parley-output-")
+		o.Dir, err = tempdir.Make("", "parley-output-")
 	} else {
 		err = artifact.CheckOutput(j.Output, true)
 	}
@@ -83,11 +83,11 @@ func (o *Output) submitVersion(ctx context.Context, model *artifact.Model, repor
 
 // saveRejected stores the last model of a stream that has failed its requirements. The output's own model stays.
 func (c *Client) saveRejected(ctx context.Context, to *Output, id, node string, report *artifact.Report) error {
-	dir, err := os.MkdirTemp(scratch.TempDir(), "parley-rejected-")
+	dir, err := tempdir.Make("", "parley-rejected-")
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir)
+	defer tempdir.Remove(dir)
 	model, err := c.fetchVerified(ctx, id, node, &Output{Dir: dir}, report, false)
 	if err != nil {
 		return err

@@ -78,6 +78,10 @@ func (r *rollback) skip(ctx context.Context, source stream.Source, from *segment
 	if err != nil {
 		return segment.Position{}, err
 	}
+	if start.Time.After(time.Now()) {
+		return segment.Position{}, param.Errorf(param.Invalid, "--start %s is in the future, and rows that have not arrived "+
+			"cannot be skipped: give latest, or an earlier time. A time without an offset is in UTC", r.Start)
+	}
 	to, err := source.Seek(ctx, start)
 	if err != nil {
 		return to, fmt.Errorf("--start %s: %w", r.Start, err)

@@ -22,35 +22,35 @@ type Promotion struct {
 }
 
 // Promote publishes a model as the next version of an output, whatever the requirements of its job. It returns the
-// number and the hash of that version. If it is interrupted, it can be repeated.
-func Promote(ctx context.Context, p Promotion) (version int, sha256 string, err error) {
+// number of that version, and the description of the model. If it is interrupted, it can be repeated.
+func Promote(ctx context.Context, p Promotion) (version int, model *artifact.Model, err error) {
 	entry, release, err := p.openModel(ctx)
 	if err != nil {
-		return 0, "", err
+		return 0, nil, err
 	}
 	defer release()
 	if !strings.Contains(p.Output, "://") {
 		if err := artifact.CheckOutput(p.Output, true); err != nil {
-			return 0, "", err
+			return 0, nil, err
 		}
 	}
 	output, err := versions.Open(p.Output, p.Remote.Checkpoints)
 	if err != nil {
-		return 0, "", err
+		return 0, nil, err
 	}
 	unlock, err := output.Lock(ctx)
 	if err != nil {
-		return 0, "", err
+		return 0, nil, err
 	}
 	defer unlock()
 	ofStream, err := checkNoStream(ctx, output, p.Output, p.Remote)
 	if err != nil {
-		return 0, "", err
+		return 0, nil, err
 	}
 	if version, err = output.Promote(ctx, entry, job.Shown(p.Model)); err == nil && ofStream {
 		p.Warn("the stream of this output continues from its own checkpoints, and its next version replaces this one")
 	}
-	return version, entry.Model.SHA256(), err
+	return version, entry.Model, err
 }
 
 // openModel verifies the model, and finds its report: in a version it is beside model.json, and in an output above it.

@@ -9,11 +9,9 @@ package rollback
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
-	"syscall"
 	"time"
 
 	"parley/coordinator"
@@ -42,6 +40,8 @@ type rollback struct {
 	Request
 	output *versions.Output
 	record artifact.StreamRollback
+	// current is the number of the version that the rollback replaces.
+	current int
 
 	model   *artifact.Model // of version To
 	report  *artifact.Report
@@ -112,7 +112,7 @@ func (r *rollback) rewindStream(ctx context.Context) error {
 	defer release()
 	r.model, r.newest = model, model
 	r.adapted = r.report.Stream.Newest().Adapted
-	if newest, release, err := r.openVersion(ctx, r.record.Version-1); err == nil {
+	if newest, release, err := r.openVersion(ctx, r.current); err == nil {
 		release()                                                  // only its description is used
 		if j, err := newest.MadeBy(); err != nil || j.IsStream() { // a promoted model says nothing about the stream
 			r.newest = newest
@@ -138,9 +138,6 @@ func (r *rollback) warn() {
 	if r.adapted {
 		r.Warn(fmt.Sprintf("version %d had adapted to rows that failed run.publish.require: if they are wrong, choose an earlier one", r.To))
 	}
-	if start, _ := r.Start.Parse(); start.Time.After(time.Now()) { // skip has parsed it
-		r.Warn("--start is in the future, so it stands for latest: rows that arrive from now on are learned")
-	}
 	if r.record.OptimizerReset {
 		r.Warn("only the weights of that version were kept, so training continues as after model.init")
 	}
@@ -149,14 +146,22 @@ func (r *rollback) warn() {
 	}
 }
 
+// openStore opens a directory or a URL. A rollback may take the room on a disk that checkpoints leave free, since a bad
+// model is in service until it succeeds.
+func (r *rollback) openStore(path string) (checkpoint.Store, error) {
+	store, err := r.Remote.Checkpoints(path)
+	return checkpoint.UsingReserve(store), err
+}
+
 func (r *rollback) openOutput(ctx context.Context) (err error) {
-	r.output, err = versions.Open(r.Output, r.Remote.Checkpoints)
+	r.output, err = versions.Open(r.Output, r.openStore)
 	if err != nil {
 		return err
 	}
-	kept, err := r.output.Numbers(ctx)
+	list, err := r.output.List(ctx)
+	kept := list.Complete
 	switch {
-	case err != nil && !errors.Is(err, syscall.ENOTDIR):
+	case err != nil:
 		return err
 	case len(kept) == 0:
 		return noVersions(r.output)
@@ -169,11 +174,12 @@ func (r *rollback) openOutput(ctx context.Context) (err error) {
 
 // readVersion reads the report of version To, and reports whether a stream has published it.
 func (r *rollback) readVersion(ctx context.Context) (ofStream bool, err error) {
-	kept, err := r.output.Numbers(ctx) // they may have changed before the lock was taken
+	list, err := r.output.List(ctx) // they may have changed before the lock was taken
 	if err != nil {
 		return false, err
 	}
-	r.record.Version = slices.Max(append(kept, r.To)) + 1
+	r.current = list.Current()
+	r.record.Version = list.Next()
 	r.report, err = r.output.Report(ctx, r.To)
 	return err == nil && r.report.Stream != nil, err
 }
@@ -203,7 +209,7 @@ func (r *rollback) openCheckpoints(ctx context.Context) (err error) {
 	} else if r.job.Output != r.Output { // a copy must not change the checkpoints of the original
 		return param.Errorf(param.Invalid, "the checkpoints in %s belong to the output %s: give that path", location, r.job.Output)
 	}
-	r.store, err = r.Remote.Checkpoints(location)
+	r.store, err = r.openStore(location)
 	if err != nil {
 		return err
 	}

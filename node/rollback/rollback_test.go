@@ -30,7 +30,7 @@ type state struct {
 func (o *output) read(t *testing.T) state {
 	t.Helper()
 	ctx := t.Context()
-	s := state{version: slices.Max(must(o.versions().Numbers(ctx)))}
+	s := state{version: must(o.versions().List(ctx)).Current()}
 	served, report := must(artifact.Verify(o.path("model"))), must(o.versions().Report(ctx, s.version))
 	if served.SHA256() != must(artifact.Verify(artifact.VersionPath(o.dir, s.version))).SHA256() {
 		t.Error("the output's model is not that of the newest version")
@@ -67,7 +67,6 @@ func TestRun(t *testing.T) {
 		"no copy of the checkpoint": {Request{To: 1, Start: "latest"}, []string{"rollback"}, state{4, 1, 1, 1, 4}, ""},
 		"only the weights": {
 			Request{To: 1}, []string{"rollback", firstCheckpoint}, state{4, 1, 0, 1, 1}, "only the weights"},
-		"a future time": {Request{To: 3, Start: at(hour(1e6))}, nil, state{4, 3, 3, 7, 4}, "in the future"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := original.clone(t)
@@ -116,20 +115,20 @@ func testUndo(t *testing.T, o *output) {
 
 // testRepeat makes the publication fail, after the checkpoint has been written.
 func testRepeat(t *testing.T, o *output) {
-	check(os.WriteFile(o.path("versions/4"), nil, 0o644))
+	check(os.WriteFile(o.path("rollback/4"), nil, 0o644))
 	before := o.files()
 	if _, err := o.rollBack(t.Context(), Request{To: 2}); err == nil {
-		t.Fatal("a version was published in the place of a file")
+		t.Fatal("a checkpoint was kept in the place of a file")
 	}
 	after := o.files()
 	maps.DeleteFunc(after, func(name, _ string) bool {
 		_, old := before[name]
-		return !old && (strings.HasPrefix(name, "checkpoints/") || strings.HasPrefix(name, "rollback/4/"))
+		return !old && strings.HasPrefix(name, "checkpoints/")
 	})
 	if !maps.Equal(before, after) {
 		t.Errorf("more than checkpoints was written: %q", slices.Sorted(maps.Keys(after)))
 	}
-	o.remove("versions/4")
+	o.remove("rollback/4")
 	must(o.rollBack(t.Context(), Request{To: 2}))
 	if got, want := o.read(t), (state{4, 2, 2, 3, 2}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
@@ -152,6 +151,7 @@ func testRefusals(t *testing.T, original *output) {
 	refused(ctx, &output{dir: t.TempDir()}, Request{To: 1}, param.Invalid, "has no published versions")
 	refused(ctx, o, Request{To: 4}, param.Invalid, "has no version 4: choose one from 1 to 3")
 	refused(ctx, o, Request{To: 2, Start: at(hour(2))}, param.Invalid, "would be learned twice")
+	refused(ctx, o, Request{To: 2, Start: at(hour(1e6))}, param.Invalid, "is in the future")
 	refused(ctx, o, Request{To: 2, Start: "latest", Source: t.TempDir()}, param.Invalid, "is another stream")
 
 	canceled, cancel := context.WithCancel(ctx)

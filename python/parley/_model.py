@@ -28,7 +28,7 @@ from ._matrix import Matrix, numbers_of
 from ._predictor import predictor
 from ._scoring import check_keep, frame_of, result_like
 from ._scratch import StrPath, scratch_directory
-from ._stored import local_path
+from ._stored import local_path, model_directory
 from ._table import collected, is_table, table_of
 from ._terms import Vocabulary, lines_of
 
@@ -80,8 +80,6 @@ class Model:
         return model
 
     def _read(self, directory: Path) -> None:
-        if not (directory / "model.json").exists():
-            directory /= "model"
         self._files = _files_of(directory)
         #: All of model.json.
         self.info: dict[str, Any] = json.loads(self._files["model.json"])
@@ -668,19 +666,20 @@ def version_directory(output: Path, version: int | str) -> Path:
     raise InputError(f"{output} has no version {version!r}: parley.versions lists those that it keeps")
 
 
-def _files_of(directory: Path) -> dict[str, bytes]:
+def _files_of(path: Path) -> dict[str, bytes]:
     """Read the files of a model, and again if a job has published another one meanwhile. The last is model.json."""
-    description = directory / "model.json"
     while True:
-        about = description.read_bytes()
+        directory = model_directory(path)
+        description = directory / "model.json"
+        about = b""
         try:
+            about = description.read_bytes()
             files = {name: (directory / name).read_bytes() for name in json.loads(about)["files"]}
-        except FileNotFoundError:
             if description.read_bytes() == about:
+                return files | {"model.json": about}
+        except FileNotFoundError:
+            if description.exists() and description.read_bytes() == about:
                 raise
-            continue
-        if description.read_bytes() == about:
-            return files | {"model.json": about}
 
 
 def _table_from(scratch: Path, command: str, *arguments: StrPath, own_python: bool = False) -> pa.Table:

@@ -4,6 +4,7 @@ import hashlib
 import json
 import math
 import os
+import re
 from pathlib import Path
 from typing import Any
 
@@ -24,9 +25,9 @@ def local_path(path: StrPath) -> Path:
 def model_directory(path: StrPath) -> Path:
     """Return the directory with the model.json of a model or an output, as the commands find it."""
     given = local_path(path)
-    numbered = [version for version in given.glob("versions/*") if version.name.isdecimal()]
+    numbered = [version for version in given.glob("versions/*") if re.fullmatch("[1-9][0-9]*", version.name)]
     newest_first = sorted(numbered, key=lambda version: -int(version.name))
-    for directory in [given, given / "model", *newest_first]:
+    for directory in [given, *newest_first, given / "model"]:
         if os.path.isfile(directory / "model.json"):
             return directory.resolve()
     raise InputError(f"{path} has no model: neither model.json nor model/model.json is in it")

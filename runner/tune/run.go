@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"os"
 	"slices"
 
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
+	"parley/internal/storage/tempdir"
 	"parley/runner/tune/search"
 )
 
@@ -55,11 +55,11 @@ const MaxBatch = 64
 // recorded, and the search continues. Run returns an error after any other failure, if the baseline fails, or if ctx is
 // cancelled; the trials completed by then remain available.
 func (t *Tuner) Run(ctx context.Context, train TrainFunc, onTrial func(*Trial)) error {
-	output, err := os.MkdirTemp("", "parley-tune-")
+	output, err := tempdir.Make("", "parley-tune-")
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(output)
+	defer tempdir.Remove(output)
 	r := &run{Tuner: t, train: train, onTrial: onTrial, output: output}
 	s := search.New(t.dimensions, t.config.Trials, t.config.Seed)
 	s.SetBatch(t.config.Batch)

@@ -129,22 +129,29 @@ func TestPublishedNumber(t *testing.T) {
 		}
 		hashes[model] = m.SHA256()
 	}
+	type served struct {
+		model     string
+		published int
+	}
 	for _, step := range []struct {
-		dir, model, served string
-		published          int
+		dir, model    string
+		current, copy served // what the output stands for, and its directory model
 	}{
-		{"model", "homes", "homes", 0},
-		{"versions/1", "homes", "homes", 1},
-		{"versions/2", "dearer", "homes", 1},
-		{"model", "dearer", "dearer", 2},
-		{"versions/3", "homes", "dearer", 2},
-		{"model", "homes", "homes", 3},
-		{"versions/4", "homes", "homes", 4},
-		{"rejected", "dearer", "homes", 4},
+		{"model", "homes", served{"homes", 0}, served{"homes", 0}},
+		{"versions/1", "homes", served{"homes", 1}, served{"homes", 1}},
+		{"versions/2", "dearer", served{"dearer", 2}, served{"homes", 1}},
+		{"model", "dearer", served{"dearer", 2}, served{"dearer", 2}},
+		{"versions/3", "homes", served{"homes", 3}, served{"dearer", 2}},
+		{"model", "homes", served{"homes", 3}, served{"homes", 3}},
+		{"versions/4", "homes", served{"homes", 4}, served{"homes", 4}},
+		{"rejected", "dearer", served{"homes", 4}, served{"homes", 4}},
 	} {
 		put(step.dir, step.model)
-		for _, path := range []string{output, output + "/model/", "s3://models/out", "s3://models/out/model"} {
-			expect(path, step.served, step.published)
+		for _, path := range []string{output, "s3://models/out"} {
+			expect(path, step.current.model, step.current.published)
+		}
+		for _, path := range []string{output + "/model/", "s3://models/out/model"} {
+			expect(path, step.copy.model, step.copy.published)
 		}
 	}
 	expect("s3://models/out/versions/2", "dearer", 2)

@@ -137,7 +137,12 @@ func TestDailyVersions(t *testing.T) {
 	if err := os.Remove(l.path("lake/dt=2026-03-04/late.csv")); err != nil {
 		t.Fatal(err)
 	}
-	l.unchangedBy(func() { l.train(exitDone, "parley model rollback m --to 2") })
+	undone := dailyLake{&place{t: t, dir: t.TempDir(), tmp: t.TempDir()}}
+	succeed(t, os.CopyFS(undone.path(""), os.DirFS(l.path(""))))
+	undone.train(exitDone, "version 2 has this job and these rows, but a later run has replaced it")
+	if all := undone.wantVersions(2, 3, 4); all[2].ModelSHA256 != all[0].ModelSHA256 {
+		t.Errorf("after the late rows were deleted: %+v", all)
+	}
 	l.add(4, "late", 2)
 	l.ok("model", "rollback", "m", "--to", "2")
 	l.unchangedBy(func() {
@@ -163,12 +168,9 @@ func TestDailyVersions(t *testing.T) {
 	l.ok("model", "promote", "plain", "m")
 	l.wantVersions(3, 4, 5, 6)
 
-	const overwritten = "is not its last version"
-	if o := l.expect(exitDone, "", "model", "versions", "m"); strings.Contains(o.stderr, overwritten) {
-		t.Error(o.stderr)
-	}
-	l.train(exitDone, "", "run.publish=null", "--force", "model.l2=1")
-	l.expect(exitDone, overwritten, "model", "versions", "m")
+	l.unchangedBy(func() {
+		l.train(exitUsage, "a job without run.publish cannot replace", "run.publish=null", "--force", "model.l2=1")
+	})
 }
 
 // TestRepeatedRowsOfACommand: rows that cannot be checked beforehand are trained on again, but add no version.

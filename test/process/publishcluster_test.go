@@ -42,7 +42,7 @@ func TestPublishOnCluster(t *testing.T) {
 	}
 }
 
-// TestOnceWithChangedRows: without run.publish, --force trains late rows, and otherwise the command warns of them.
+// TestOnceWithChangedRows: without run.publish, --force trains late rows, and otherwise the command is refused.
 func TestOnceWithChangedRows(t *testing.T) {
 	longTest(t)
 	l := newDailyLake(t, 1, 2)
@@ -50,7 +50,7 @@ func TestOnceWithChangedRows(t *testing.T) {
 	l.train(exitDone, "", once...)
 	l.add(2, "late", 2)
 	succeed(t, os.RemoveAll(l.path("m")))
-	l.train(exitDone, "its model is out of date", once...)
+	l.train(exitUsage, "its model is out of date", once...)
 	l.train(exitDone, "so they are trained again", append(once, "--force")...)
 	l.train(exitDone, "has this name already", append(once, "--force")...)
 	if rows := l.report("m").Rows; rows != 1200 {

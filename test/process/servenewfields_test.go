@@ -101,6 +101,10 @@ func TestServeNewFields(t *testing.T) {
 		`"model_sha256": "`+headers.Get("Parley-Model-SHA256")+`"`) {
 		t.Errorf("the headers %v lack the hash of version 1", headers)
 	}
+	if _, headers := getFrom(t, server, "/v1/models/m"); !strings.Contains(p.ok("model", "versions", "out", "--json"),
+		`"model_identity": "`+headers.Get("Parley-Model-Identity")+`"`) {
+		t.Errorf("the headers %v lack the identity of a version", headers)
+	}
 
 	shadowed := p.serve("out", "--shadow", "out/versions/2", "--allow-new-fields")
 	invoke(t, shadowed, 200, `[[4]]`)

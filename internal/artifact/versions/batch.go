@@ -16,20 +16,20 @@ import (
 // report says. It returns the report that the output has for the job.
 //
 // That is an earlier one if the job has been submitted before. Unless force is set, it is also an earlier one if a kept
-// version has the same job and rows. The command finds that out before training if it can read the rows.
+// version has the same job and rows, and is not superseded. The command finds that out before training if it can read
+// the rows.
 func (o *Output) Submit(ctx context.Context, e Entry, settings *job.Publish, force bool) (*artifact.Report, error) {
 	h, err := o.History(ctx)
 	if err != nil {
 		return nil, err
 	}
 	p := e.Report.Publication
-	if earlier := h.RunOfJob(p.JobID); earlier != nil {
-		return earlier, nil
+	earlier := h.RunOfJob(p.JobID)
+	if earlier == nil && !force {
+		earlier = h.repeatedBy(e.Report)
 	}
-	for _, earlier := range h.Runs() {
-		if !force && earlier.Publication.Published && isRepeat(earlier, e.Report) {
-			return earlier, nil
-		}
+	if earlier != nil {
+		return earlier, o.FinishPruning(ctx, h, earlier, settings)
 	}
 	if h.IsOutdated(p, settings.Requirements().Compares()) {
 		return nil, fmt.Errorf("version %d has become the current one of %s while the job was running, so the model was "+
@@ -41,7 +41,7 @@ func (o *Output) Submit(ctx context.Context, e Entry, settings *job.Publish, for
 	if p.Rejected() {
 		return e.Report, o.Reject(ctx, e)
 	}
-	return e.Report, o.publishAs(ctx, e, h.newest().Number+1, settings.Keep)
+	return e.Report, o.publishAs(ctx, e, h.list.Next(), settings.Keep)
 }
 
 // JobOf returns the job in the model.json of one of History.Runs, or nil if that cannot be read.
@@ -58,10 +58,31 @@ func (o *Output) JobOf(ctx context.Context, run *artifact.Report) *job.Job {
 	return j
 }
 
-// isRepeat reports whether two runs have had the same job and rows. The hashes do not cover the values of partition keys.
-func isRepeat(a, b *artifact.Report) bool {
-	sameRows := a.DataSHA256 == b.DataSHA256 && a.TestSHA256 == b.TestSHA256 && a.Window.String() == b.Window.String()
-	return sameRows && a.Publication.Identity == b.Publication.Identity
+// FinishPruning deletes the versions that one of History.Runs would have deleted if it had not been interrupted. It does
+// nothing unless that run has published the current version, and keeps as many as settings now asks for.
+func (o *Output) FinishPruning(ctx context.Context, h *History, run *artifact.Report, settings *job.Publish) error {
+	p := run.Publication
+	if p.Version != h.list.Current() || p.Keep == 0 || settings.Keep == 0 {
+		return nil
+	}
+	return o.prune(ctx, h.list, max(p.Keep, settings.Keep))
+}
+
+// repeatedBy returns the report of the version that the job of a report only repeats, or nil.
+func (h *History) repeatedBy(r *artifact.Report) *artifact.Report {
+	for _, earlier := range h.Runs() {
+		if earlier.Publication.Published && isRepeat(r, earlier) && !h.IsSuperseded(earlier) {
+			return earlier
+		}
+	}
+	return nil
+}
+
+// isRepeat reports whether a run has had the job and the rows of an earlier one.
+func isRepeat(run, earlier *artifact.Report) bool {
+	sameRows := run.TrainingRows().Matches(earlier.TrainingRows()) && run.TestRows().Matches(earlier.TestRows())
+	return sameRows && run.Window.String() == earlier.Window.String() &&
+		run.Publication.Identity == earlier.Publication.Identity
 }
 
 // publishAs completes the Publication of an entry, and publishes it.
@@ -73,31 +94,25 @@ func (o *Output) publishAs(ctx context.Context, e Entry, version, keep int) erro
 	p.After = 0
 	p.Keep = keep
 	p.Time = now()
-	return o.publish(ctx, e, version, false, keep)
+	return o.publish(ctx, e, version, keep)
 }
 
 func now() time.Time { return time.Now().UTC().Round(time.Millisecond) }
 
 // Reject makes an entry the rejected model of the output, in place of the last one. Streams use it too, without a lock.
 func (o *Output) Reject(ctx context.Context, e Entry) error {
-	complete, err := o.Numbers(ctx)
+	list, err := o.List(ctx)
 	if err != nil {
 		return err
 	}
 	p := e.Report.Publication
-	p.After = nextNumber(complete) - 1
+	p.After = list.Current()
 	p.Time = now()
-	files, err := o.store.List(ctx, artifact.RejectedDir+"/")
-	if err == nil {
-		err = o.lease.check(ctx)
-	}
-	if err == nil && len(files) > 0 {
-		err = o.remove(ctx, artifact.RejectedDir, files)
-	}
-	if err != nil {
+	if err := o.remove(ctx, artifact.RejectedDir); err != nil {
 		return err
 	}
-	return o.write(ctx, artifact.RejectedDir, e)
+	_, err = o.write(ctx, artifact.RejectedDir, e)
+	return err
 }
 
 // Rejudge applies other requirements to what was measured of the rejected model, and publishes it if they hold. It
@@ -118,5 +133,5 @@ func (o *Output) Rejudge(ctx context.Context, h *History, settings *job.Publish)
 	}
 	defer release()
 	e.Report = &report
-	return &report, o.publishAs(ctx, e, h.newest().Number+1, settings.Keep)
+	return &report, o.publishAs(ctx, e, h.list.Next(), settings.Keep)
 }

@@ -11,6 +11,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/process/panics"
 )
 
 // command is something that a user runs, and repeats after a fault.
@@ -32,9 +33,14 @@ var story = []command{
 			return err
 		}
 		h, err := o.History(ctx)
-		if err == nil && h.Runs()[0].Publication.Rejected() {
-			_, err = o.Rejudge(ctx, h, &job.Publish{Require: "r2>0", Keep: 2})
+		if err != nil {
+			return err
 		}
+		lenient := &job.Publish{Require: "r2>0", Keep: 2}
+		if last := h.Runs()[0]; last.Publication.Published {
+			return o.FinishPruning(ctx, h, last, lenient)
+		}
+		_, err = o.Rejudge(ctx, h, lenient)
 		return err
 	}},
 	{"roll back", func(p *place) error {
@@ -52,8 +58,8 @@ var story = []command{
 }
 
 // TestFaultAtEachStep kills each command of the story at each of its operations, or fails that one operation. The current
-// version is always whole, and repeating the command leaves the files of an undisturbed run. The seed decides how the
-// operation fails, and whether the repetition meets a fault too.
+// version is always whole, and repeating the command leaves the files of an undisturbed run, apart from the numbers
+// that it has to pass over. The seed decides how the operation fails, and whether the repetition meets a fault too.
 func TestFaultAtEachStep(t *testing.T) {
 	bothPlaces(t, func(t *testing.T, p *place) {
 		t.Parallel()
@@ -65,7 +71,7 @@ func TestFaultAtEachStep(t *testing.T) {
 			if err := c.run(p); err != nil {
 				t.Fatal(err)
 			}
-			steps, want, latest := p.steps, withoutTimes(p.files()), p.served()
+			steps, want, latest := p.steps, p.comparableFiles(), p.served()
 			for step := 1; step <= steps; step++ {
 				if testing.Short() && random.IntN(8) > 0 {
 					continue
@@ -81,7 +87,7 @@ func TestFaultAtEachStep(t *testing.T) {
 						t.Fatalf("%s, fault at step %d: the model of day %d is served", c.name, step, day)
 					}
 				}
-				if difference := differ(withoutTimes(q.files()), want); difference != "" {
+				if difference := differ(q.comparableFiles(), want); difference != "" {
 					t.Fatalf("%s, fault at step %d of %d: %s", c.name, step, steps, difference)
 				}
 			}
@@ -92,14 +98,24 @@ func TestFaultAtEachStep(t *testing.T) {
 	})
 }
 
-var varying = regexp.MustCompile(`"(time|job_id)": "[^"]*"`)
+var varying = regexp.MustCompile(`"(time|job_id|version|after|against)": [^,\n]*`)
 
-// withoutTimes removes from the files of an output what differs between two runs.
-func withoutTimes(files map[string]string) map[string]string {
-	for name, text := range files {
+// comparableFiles returns the files of the output without what differs between two runs. The versions are named by their
+// order, and incomplete ones are left out.
+func (p *place) comparableFiles() map[string]string {
+	complete := panics.Must(artifact.ListVersions(filepath.Join(p.dir, "out", Dir))).Complete
+	files := map[string]string{}
+	for name, text := range p.files() {
 		if filepath.Base(name) == artifact.ReportFile {
-			files[name] = varying.ReplaceAllString(text, "")
+			text = varying.ReplaceAllString(text, "")
 		}
+		if n, isVersion := artifact.VersionOf(filepath.Base(filepath.Dir(name))); isVersion {
+			if !slices.Contains(complete, n) {
+				continue
+			}
+			name = fmt.Sprint(Dir, "/", slices.Index(complete, n), "/", filepath.Base(name))
+		}
+		files[name] = text
 	}
 	return files
 }

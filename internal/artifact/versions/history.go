@@ -2,7 +2,6 @@ package versions
 
 import (
 	"context"
-	"encoding/json"
 	"path"
 	"slices"
 
@@ -16,69 +15,64 @@ import (
 type History struct {
 	Versions []Version        // oldest first, so the last one is the current one
 	Rejected *artifact.Report // of the last rejected model, or nil
-	// HasOtherModel says that the output's own model is not a copy of the last version. That is so during a publication,
-	// after an interrupted one, and after a job without run.publish has overwritten the model.
-	HasOtherModel bool
+	// HasForeignModel says that the output has versions, and a model of its own that is none of them. Settle adopts it.
+	HasForeignModel bool
 
-	output string // for messages
+	list             artifact.VersionList
+	rejectedIdentity string // the artifact.Model.Identity of the rejected model
+	output           string // for messages
 }
 
 // Version is a published model. If its report is missing or damaged, Report has only what model.json knows, which is
 // nothing if that is damaged too.
 type Version struct {
-	Number int
-	Report *artifact.Report
+	Number   int
+	Identity string // as in artifact.Model.Identity
+	Report   *artifact.Report
 }
 
 // History reads the reports of the output.
 func (o *Output) History(ctx context.Context) (*History, error) {
-	complete, err := o.Numbers(ctx)
+	list, err := o.List(ctx)
 	if err != nil {
 		return nil, err
 	}
-	h := &History{output: o.String()}
-	for _, n := range complete {
-		report, err := o.describe(ctx, nameOf(n))
+	h := &History{list: list, output: o.String()}
+	for _, n := range list.Complete {
+		report, identity, err := o.describe(ctx, nameOf(n))
 		if err != nil {
 			return nil, err
 		}
 		if report != nil { // else it has just been deleted
-			h.Versions = append(h.Versions, Version{n, report})
+			renumber(report, n)
+			h.Versions = append(h.Versions, Version{n, identity, report})
 		}
 	}
-	if h.HasOtherModel, err = o.hasOtherModel(ctx, h.newest().Number); err != nil {
-		return nil, err
+	if list.Current() > 0 {
+		if h.HasForeignModel, err = o.hasForeignModel(ctx, list); err != nil {
+			return nil, err
+		}
 	}
-	h.Rejected, err = o.describe(ctx, artifact.RejectedDir)
+	h.Rejected, h.rejectedIdentity, err = o.describe(ctx, artifact.RejectedDir)
 	if h.Rejected != nil && !h.Rejected.Publication.Rejected() { // its report is damaged, so it tells nothing
 		h.Rejected = nil
 	}
 	return h, err
 }
 
-// hasOtherModel reports whether the output has a model of its own that differs from a version, which may be 0 for none.
-func (o *Output) hasOtherModel(ctx context.Context, version int) (bool, error) {
-	own, err := o.read(ctx, path.Join(artifact.ModelDir, artifact.ModelFile))
-	if err != nil || own == nil || version == 0 {
-		return false, err
-	}
-	copyOf, err := o.versionWith(ctx, own, []int{version})
-	return copyOf == 0, err
-}
-
-// describe returns the report of a directory as in Version, or nil if the directory has no complete model.
-func (o *Output) describe(ctx context.Context, dir string) (*artifact.Report, error) {
+// describe returns the report and the identity of a directory as in Version. The report is nil if the directory has no
+// complete model.
+func (o *Output) describe(ctx context.Context, dir string) (report *artifact.Report, identity string, err error) {
 	text, err := o.read(ctx, path.Join(dir, artifact.ModelFile))
 	if err != nil || text == nil {
-		return nil, err
+		return nil, "", err
 	}
-	report, err := o.reportIn(ctx, dir)
-	if param.KindOf(err) != param.Corrupt {
-		return report, err
+	model := decodeModel(text)
+	report, err = o.reportIn(ctx, dir)
+	if param.KindOf(err) == param.Corrupt {
+		return reportOf(model), model.Identity(), nil
 	}
-	model := new(artifact.Model)
-	_ = json.Unmarshal(text, model)
-	return reportOf(model), nil
+	return report, model.Identity(), err
 }
 
 // newest returns the current version, or the zero value.
@@ -142,5 +136,29 @@ func (h *History) CheckWindow(w *plan.Window) error {
 // IsOutdated reports whether the verdict of a publication rests on a comparison with another model than the current one.
 // compares says that its requirements need such a comparison.
 func (h *History) IsOutdated(p *artifact.Publication, compares bool) bool {
-	return compares && (p.Comparison == nil || !p.Comparison.IsAgainst(h.Current()))
+	if !compares {
+		return false
+	}
+	if p.Comparison == nil || !p.Comparison.IsAgainst(h.Current()) {
+		return true
+	}
+	// The current version has the parameters of the one that was compared with, but may have another transform.
+	return slices.ContainsFunc(h.Versions, func(v Version) bool {
+		return v.Number == p.Comparison.Against && v.Identity != h.newest().Identity
+	})
+}
+
+// IsSuperseded reports whether a later job has replaced the model of one of Runs. A job with the settings and the rows of
+// that run is then no repetition: it undoes a change, as after a bad file was deleted, and has to be published.
+//
+// That does not hold if a person has chosen the current version, nor for the retry of a job that names an earlier window.
+func (h *History) IsSuperseded(run *artifact.Report) bool {
+	current := h.newest().Report
+	if !run.Publication.Published || current.Publication == nil || isRepeat(current, run) {
+		return false
+	}
+	p := current.Publication
+	isChosen := p.RollbackOf > 0 || p.PromotedFrom != "" || p.Adopted
+	namesEarlierWindow := run.Publication.Identity != p.Identity && run.Window.EndsBefore(current.Window)
+	return !isChosen && !namesEarlierWindow
 }

@@ -1,9 +1,9 @@
 package versions
 
 // This file is the lock of an output in an object store. The holder keeps rewriting an object of its own. Whoever finds
-// such an object watches it: if it changes, the holder is alive, and if it does not, it is deleted. That needs neither
-// synchronized clocks nor conditional writes, which some stores lack. It only needs listings that show what has been
-// written: of two commands that write their objects and then list, at least one sees the other's.
+// such an object watches it: if it changes, the holder is alive, and if it does not, it is deleted. That needs no
+// synchronized clocks, but only listings that show what has been written: of two commands that write their objects and
+// then list, at least one sees the other's.
 
 import (
 	"context"
@@ -119,14 +119,23 @@ func isReplaced(err error) bool { return param.KindOf(err) == param.Corrupt }
 func (l *lease) renew(ctx context.Context) {
 	defer close(l.ended)
 	for renewals := 1; clock.Sleep(ctx, renewEvery); renewals++ {
-		// An object that another command has deleted is not written again, so check finds that the lease is lost. If a
-		// request fails, the next renewal may still be in time.
-		if text, err := l.output.read(ctx, l.name); err == nil && text == nil {
+		if isLost := l.renewOnce(ctx, renewals); isLost {
 			return
-		} else if err == nil {
-			_ = l.write(ctx, renewals)
 		}
 	}
+}
+
+// renewOnce rewrites the object, unless another command has deleted it. So check finds that the lease is lost. If a request
+// fails, the next renewal may still be in time.
+func (l *lease) renewOnce(ctx context.Context, renewals int) (isLost bool) {
+	// The store would retry the write for minutes, and so bring back an object that was deleted after it was read.
+	ctx, cancel := context.WithTimeout(ctx, leaseTimeout-2*renewEvery)
+	defer cancel()
+	text, err := l.output.read(ctx, l.name)
+	if err == nil && text != nil {
+		_ = l.write(ctx, renewals)
+	}
+	return err == nil && text == nil
 }
 
 // check returns an error if another command has taken the lock over. l may be nil.

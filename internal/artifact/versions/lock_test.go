@@ -13,7 +13,7 @@ import (
 
 // otherCommand opens the output as another process would.
 func (p *place) otherCommand() *Output {
-	folder := func(string) (checkpoint.Store, error) { return checkpoint.Folder(p.dir + "/out"), nil }
+	folder := func(string) (checkpoint.Store, error) { return bucketStore{checkpoint.Folder(p.dir + "/out")}, nil }
 	return panics.Must(Open(p.path(), folder))
 }
 

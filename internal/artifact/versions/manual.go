@@ -10,6 +10,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/param"
+	"parley/internal/storage/tempdir"
 )
 
 // Republish publishes a version of a batch job again, and returns its new number. If the current version already is
@@ -28,9 +29,20 @@ func (o *Output) Republish(ctx context.Context, version int) (int, error) {
 	return o.publishByHand(ctx, e)
 }
 
-// Promote publishes any model of the same task as the current version, and returns its number. from says where it is
-// from. If the current version is a promotion of the same model, it returns the number of that.
+// Promote publishes the output's rejected model, or any model of the same task as the current version, and returns its
+// number. from says where it is from. If the current version is a promotion of the same model, it returns the number of
+// that.
 func (o *Output) Promote(ctx context.Context, e Entry, from string) (int, error) {
+	if !o.local() { // an upload cannot be verified before it is visible, so it needs a source that nobody changes
+		dir, err := tempdir.Make("", "parley-version-")
+		if err != nil {
+			return 0, err
+		}
+		defer tempdir.Remove(dir)
+		if e, err = e.copyTo(dir); err != nil {
+			return 0, err
+		}
+	}
 	p := cmp.Or(e.Report.Publication, new(artifact.Publication))
 	p.RollbackOf = 0
 	p.PromotedFrom = from
@@ -41,29 +53,36 @@ func (o *Output) Promote(ctx context.Context, e Entry, from string) (int, error)
 }
 
 func (o *Output) publishByHand(ctx context.Context, e Entry) (int, error) {
-	// A damaged current version is a reason to roll back, and must not prevent that.
-	if _, err := o.Settle(ctx); err != nil && param.KindOf(err) != param.Corrupt {
+	// The current version is not settled first. If it is damaged, that is a reason to roll back, and must not prevent it.
+	if _, err := o.adopt(ctx); err != nil && param.KindOf(err) != param.Corrupt {
 		return 0, err
 	}
 	h, err := o.History(ctx)
 	if err != nil {
 		return 0, err
 	}
-	newest, p := h.newest(), e.Report.Publication
-	if newest.Report == nil {
-		return 1, o.publishAs(ctx, e, 1, 0)
+	current, identity := h.list.Current(), e.Model.Identity()
+	if h.isPublishedByHand(identity, e.Report.Publication) {
+		return current, o.installCurrent(ctx)
 	}
-	last := newest.Report.Publication
-	if last != nil && last.RollbackOf == p.RollbackOf && last.PromotedFrom == p.PromotedFrom &&
-		newest.Report.ModelSHA256 == e.Report.ModelSHA256 {
-		return newest.Number, nil
-	}
-	if p.PromotedFrom != "" {
-		if err := o.checkTask(ctx, e.Model, newest.Number); err != nil {
+	// The output's own job has trained the rejected model, and may have changed the task on purpose.
+	if e.Report.Publication.PromotedFrom != "" && current > 0 && identity != h.rejectedIdentity {
+		if err := o.checkTask(ctx, e.Model, current); err != nil {
 			return 0, err
 		}
 	}
-	return newest.Number + 1, o.publishAs(ctx, e, newest.Number+1, 0)
+	return h.list.Next(), o.publishAs(ctx, e, h.list.Next(), 0)
+}
+
+// isPublishedByHand reports whether a rollback or a promotion has had its effect already. It has not if a later version
+// has been begun, since a stalled command may still complete that one.
+func (h *History) isPublishedByHand(identity string, p *artifact.Publication) bool {
+	newest := h.newest()
+	if newest.Identity != identity || h.list.Next() != newest.Number+1 {
+		return false
+	}
+	last := newest.Report.Publication
+	return last != nil && last.RollbackOf == p.RollbackOf && last.PromotedFrom == p.PromotedFrom
 }
 
 // checkTask refuses a model whose predictions mean something else than those of a version.

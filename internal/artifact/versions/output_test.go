@@ -57,7 +57,9 @@ func (p *place) openStore(path string) (checkpoint.Store, error) {
 
 func (p *place) open() *Output {
 	o := panics.Must(Open(p.path(), p.openStore))
-	o.beforeRename = func() error { return p.step(func() error { return nil }) }
+	if !p.remote { // some changes bypass the store
+		o.BeforeChange = func() error { return p.step(func() error { return nil }) }
+	}
 	return o
 }
 
@@ -81,6 +83,21 @@ func (s faultyStore) Write(ctx context.Context, name string, write func(io.Write
 	return s.place.step(func() error { return s.Store.Write(ctx, name, write) })
 }
 
+func (s faultyStore) Create(ctx context.Context, name string, write func(io.Writer) error) error {
+	return s.place.step(func() error { return bucketStore{s.Store}.Create(ctx, name, write) })
+}
+
+// bucketStore is a directory with the conditional write of an object store.
+type bucketStore struct{ checkpoint.Store }
+
+func (s bucketStore) Create(ctx context.Context, name string, write func(io.Writer) error) error {
+	if f, err := s.Open(ctx, name); err == nil {
+		f.Close()
+		return fs.ErrExist
+	}
+	return s.Write(ctx, name, write)
+}
+
 func (s faultyStore) Remove(ctx context.Context, name string) error {
 	return s.place.step(func() error { return s.Store.Remove(ctx, name) })
 }
@@ -100,8 +117,10 @@ func (s faultyStore) Open(ctx context.Context, name string) (io.ReadCloser, erro
 }
 
 // files returns the content of all files of the output.
-func (p *place) files() map[string]string {
-	all, root := map[string]string{}, os.DirFS(filepath.Join(p.dir, "out"))
+func (p *place) files() map[string]string { return filesIn(filepath.Join(p.dir, "out")) }
+
+func filesIn(dir string) map[string]string {
+	all, root := map[string]string{}, os.DirFS(dir)
 	_ = fs.WalkDir(root, ".", func(name string, e fs.DirEntry, err error) error {
 		if err == nil && !e.IsDir() {
 			all[name] = string(panics.Must(fs.ReadFile(root, name)))
@@ -207,8 +226,8 @@ func (p *place) train(day int, r2 float64) error {
 		return err
 	}
 	for _, earlier := range h.Runs() {
-		if earlier.Publication.Identity == "job" && dayOf(earlier.DataSHA256) == day {
-			return nil
+		if earlier.Publication.Identity == "job" && dayOf(earlier.DataSHA256) == day && !h.IsSuperseded(earlier) {
+			return o.FinishPruning(ctx, h, earlier, gate)
 		}
 	}
 	_, err = o.Submit(ctx, p.trained(day, r2, h), gate, false)

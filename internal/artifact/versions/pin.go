@@ -1,7 +1,6 @@
 package versions
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -62,8 +61,13 @@ func find(ctx context.Context, model string, open func(string) (checkpoint.Store
 			continue
 		}
 		version, explicit := artifact.VersionOf(parts[3])
-		if !explicit {
-			version = o.current(ctx, parts[2] == "/"+Dir)
+		switch suffix := strings.TrimPrefix(parts[2], "/"); {
+		case explicit:
+		case suffix == artifact.ModelDir && output == parts[1]:
+			version = o.installed(ctx)
+		case suffix == Dir || o.modelFile(ctx, ".") == nil: // else the directory is a model, not an output
+			list, _ := o.List(ctx) // whoever opens the model reports the error
+			version = list.Current()
 		}
 		if version > 0 && o.modelFile(ctx, nameOf(version)) != nil {
 			return o, version
@@ -72,20 +76,16 @@ func find(ctx context.Context, model string, open func(string) (checkpoint.Store
 	return nil, 0
 }
 
-// current returns the number of the version that is identical to the model in the output's model directory, or 0 if
-// none is. If newest is set, or the output has no such model, it returns the newest version.
-func (o *Output) current(ctx context.Context, newest bool) int {
-	if !newest && o.modelFile(ctx, ".") != nil { // the directory is a model, not an output
-		return 0
-	}
+// installed returns the version that the output's own model is a copy of, or 0. While that is being replaced, it returns
+// the current one.
+func (o *Output) installed(ctx context.Context) int {
+	list, _ := o.List(ctx) // whoever opens the model reports the error
 	own := o.modelFile(ctx, artifact.ModelDir)
-	complete, _ := o.Numbers(ctx) // whoever opens the model reports the error
-	for _, n := range slices.Backward(complete) {
-		if newest || own == nil || bytes.Equal(own, o.modelFile(ctx, nameOf(n))) {
-			return n
-		}
+	if own == nil {
+		return list.Current()
 	}
-	return 0
+	version, _ := o.versionWith(ctx, own, list.Complete)
+	return version
 }
 
 // modelFile returns the model.json in a directory of the output, or nil if it cannot be opened.
@@ -106,7 +106,7 @@ func (o *Output) pin(ctx context.Context, version int) (release func()) {
 }
 
 // removeUnpinned deletes a version and its expired pins, unless it has a pin that has not expired.
-func (o *Output) removeUnpinned(ctx context.Context, version int, files []string) error {
+func (o *Output) removeUnpinned(ctx context.Context, version int) error {
 	pins, err := o.store.List(ctx, fmt.Sprint(pinPrefix, version, "-"))
 	if err != nil {
 		return err
@@ -119,5 +119,5 @@ func (o *Output) removeUnpinned(ctx context.Context, version int, files []string
 		}
 		_ = o.store.Remove(ctx, name) // an expired pin that remains does no harm
 	}
-	return o.remove(ctx, nameOf(version), files)
+	return o.remove(ctx, nameOf(version))
 }

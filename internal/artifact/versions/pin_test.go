@@ -20,15 +20,15 @@ func TestPins(t *testing.T) {
 				return err
 			})
 		}
-		for suffix, want := range map[string]int{"": 2, "/model/": 2, "/versions": 3, "/versions/1": 1} {
+		for suffix, want := range map[string]int{"": 3, "/model/": 2, "/versions": 3, "/versions/1": 1} {
 			got, release := Pin(ctx, o.path+suffix, open)
 			release()
 			if got != o.path+"/"+nameOf(want) {
 				t.Errorf("%q stands for %s, want version %d", suffix, got, want)
 			}
 		}
-		survives := func(n int) bool { return o.removeUnpinned(ctx, n, nil) != nil || o.modelFile(ctx, nameOf(n)) != nil }
-		Pin(ctx, o.path, open)
+		survives := func(n int) bool { return o.removeUnpinned(ctx, n) != nil || o.modelFile(ctx, nameOf(n)) != nil }
+		Pin(ctx, o.path+"/versions/2", open)
 		if survives(1) || !survives(2) {
 			t.Error("only version 2 is pinned")
 		}

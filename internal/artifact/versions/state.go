@@ -47,7 +47,7 @@ func (o *Output) removeStates(ctx context.Context, obsolete func(version int) bo
 	for _, name := range names {
 		number, _, _ := strings.Cut(strings.TrimPrefix(name, StateDir+"/"), "/")
 		if n, ok := artifact.VersionOf(number); ok && err == nil && obsolete(n) {
-			err = o.store.Remove(ctx, name)
+			err = o.removeFile(ctx, name)
 		}
 	}
 	return err

@@ -1,67 +1,140 @@
 package versions
 
-// This file moves entries to and from an output. Readers never use a partial directory: on a disk it is renamed into
-// place, and in an object store its model.json is written last and deleted first.
+// This file writes entries to an output, and deletes them. Readers never use a partial directory: on a disk it is renamed
+// into place, and in an object store its model.json is written last and deleted first.
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"parley/internal/artifact"
 	"parley/internal/job"
-	"parley/internal/param"
-	"parley/internal/storage/checkpoint"
 	"parley/internal/storage/diskspace"
-	"parley/internal/storage/scratch"
 )
 
-// tempDir is where a local output has a directory that is being written or removed.
+// tempDir is where a local output has the directories that are being written or removed, each under a random name.
 const tempDir = ".version.tmp"
 
-// write stores an entry as a directory of the output, which must not have a complete one.
-func (o *Output) write(ctx context.Context, dir string, e Entry) error {
-	if !o.local() {
-		if e.Report.Stream == nil || e.Logs != "" { // a stream publishes often, and its versions never have logs
-			if err := o.copyLogs(ctx, dir, e); err != nil {
-				return err
-			}
-		}
-		if err := o.writeReport(ctx, dir, e.Report); err != nil {
-			return err
-		}
-		return o.upload(ctx, dir, e.Model)
-	}
-	temp := filepath.Join(o.path, tempDir)
-	defer os.RemoveAll(temp) // what is left is removed the next time
-	err := o.beforeRename()
-	if err == nil {
-		_, err = copyModel(temp, e.Model)
-	}
-	staged := path.Join(tempDir, artifact.ModelDir)
-	if err == nil {
-		err = o.copyLogs(ctx, staged, e)
-	}
-	if err == nil {
-		err = o.writeReport(ctx, staged, e.Report)
-	}
-	if err != nil {
-		return err
-	}
-	return o.rename(staged, dir)
+// creator is the store of an output that is not local. source.Prefix implements it.
+type creator interface {
+	// Create is Store.Write, but its error is fs.ErrExist if there is such a file already.
+	Create(ctx context.Context, name string, write func(io.Writer) error) error
 }
 
-// rename moves a directory within a local output, durably.
-func (o *Output) rename(from, to string) error {
+// mayChange must precede each change of the output. It fails once the command has lost its lock, so that a command which
+// wakes from a stall makes at most one more change.
+func (o *Output) mayChange(ctx context.Context) error {
+	if err := o.lease.check(ctx); err != nil || o.BeforeChange == nil {
+		return err
+	}
+	return o.BeforeChange()
+}
+
+func (o *Output) writeFile(ctx context.Context, name string, write func(io.Writer) error) error {
+	if err := o.mayChange(ctx); err != nil {
+		return err
+	}
+	return o.store.Write(ctx, name, write)
+}
+
+func (o *Output) createObject(ctx context.Context, name string, write func(io.Writer) error) error {
+	store, ok := o.store.(creator)
+	if !ok {
+		return fmt.Errorf("%s cannot have versions: %w", o, errors.ErrUnsupported)
+	}
+	if err := o.mayChange(ctx); err != nil {
+		return err
+	}
+	return store.Create(ctx, name, write)
+}
+
+func (o *Output) removeFile(ctx context.Context, name string) error {
+	if err := o.mayChange(ctx); err != nil {
+		return err
+	}
+	return o.store.Remove(ctx, name)
+}
+
+// write stores an entry as a new directory of the output. The error is fs.ErrExist if another command has begun that
+// directory. write returns the entry from which further copies are to be made, since its source may change.
+func (o *Output) write(ctx context.Context, dir string, e Entry) (Entry, error) {
+	if !o.local() {
+		return e, o.writeObjects(ctx, dir, e)
+	}
+	temp, release := o.newTempDir()
+	defer release()
+	if err := o.mayChange(ctx); err != nil {
+		return e, err
+	}
+	e, err := e.copyTo(filepath.Join(o.path, temp))
+	if err != nil {
+		return e, err
+	}
+	staged := path.Join(temp, artifact.ModelDir)
+	if err := o.writeReport(ctx, staged, e.Report); err != nil {
+		return e, err
+	}
+	if err := o.rename(ctx, staged, dir); err != nil {
+		return e, err
+	}
+	if e.Logs != "" {
+		e.Logs = filepath.Join(o.path, dir)
+	}
+	e.Model, err = artifact.Open(filepath.Join(o.path, dir))
+	return e, err
+}
+
+// writeObjects is write for an object store. Every entry has a report, so of two commands that write the same directory,
+// only the one that creates the report goes on.
+func (o *Output) writeObjects(ctx context.Context, dir string, e Entry) error {
+	if err := o.createObject(ctx, path.Join(dir, artifact.ReportFile), encodeReport(e.Report)); err != nil {
+		return err
+	}
+	for _, name := range logFiles {
+		file, err := e.logFile(name)
+		if err == nil && file != "" {
+			err = o.createObject(ctx, path.Join(dir, name), contentOf(file))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return o.upload(ctx, dir, e.Model)
+}
+
+// upload writes a model to a directory of an object store that has none of its files.
+func (o *Output) upload(ctx context.Context, dir string, model *artifact.Model) error {
+	for _, name := range model.FileNames() {
+		if err := o.createObject(ctx, path.Join(dir, name), contentOf(filepath.Join(model.Dir(), name))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// newTempDir returns an unused name in tempDir. release removes what has that name by then. What it cannot remove is left
+// to removeLeftovers.
+func (o *Output) newTempDir() (name string, release func()) {
+	name = path.Join(tempDir, rand.Text())
+	return name, func() {
+		os.RemoveAll(filepath.Join(o.path, name))
+		os.Remove(filepath.Join(o.path, tempDir)) // fails unless it is empty
+	}
+}
+
+// rename moves a directory within a local output, durably. The error is fs.ErrExist if there is a directory at the target.
+func (o *Output) rename(ctx context.Context, from, to string) error {
 	target := filepath.Join(o.path, to)
-	err := o.beforeRename()
+	err := o.mayChange(ctx)
 	if err == nil {
 		err = os.MkdirAll(filepath.Dir(target), 0o755)
 	}
@@ -76,25 +149,32 @@ func (o *Output) rename(from, to string) error {
 
 // install replaces the output's own model, logs and report by those of an entry. The report comes last, so that it shows
 // whether all has been replaced.
-func (o *Output) install(ctx context.Context, e Entry) (err error) {
-	if o.local() {
-		if err = o.beforeRename(); err == nil {
-			_, err = copyModel(o.path, e.Model)
-		}
-	} else if err = o.store.Remove(ctx, path.Join(artifact.ModelDir, artifact.ModelFile)); err == nil {
-		err = o.upload(ctx, artifact.ModelDir, e.Model) // readers take the newest version meanwhile: see Resolve
-	}
-	if err != nil {
+func (o *Output) install(ctx context.Context, e Entry) error {
+	if err := o.installModel(ctx, e.Model); err != nil {
 		return err
 	}
 	ofStream, err := o.keepsStreamLogs(ctx, e.Report)
 	if err == nil && !ofStream {
-		err = o.copyLogs(ctx, ".", e)
+		err = o.installLogs(ctx, e)
 	}
 	if err != nil {
 		return err
 	}
 	return o.writeReport(ctx, ".", e.Report)
+}
+
+func (o *Output) installModel(ctx context.Context, model *artifact.Model) error {
+	if !o.local() { // the objects are not simply replaced, or a stalled command could mix one of its own among them
+		if err := o.remove(ctx, artifact.ModelDir); err != nil {
+			return err
+		}
+		return o.upload(ctx, artifact.ModelDir, model)
+	}
+	if err := o.mayChange(ctx); err != nil {
+		return err
+	}
+	_, err := copyModel(o.path, model)
+	return err
 }
 
 // keepsStreamLogs reports whether the output's own logs are those of a stream, and stay when the model of a report is
@@ -108,67 +188,20 @@ func (o *Output) keepsStreamLogs(ctx context.Context, r *artifact.Report) (bool,
 	return undecoded == nil && j.IsStream(), err
 }
 
-// copyModel replaces the model in a local output.
-func copyModel(output string, model *artifact.Model) (*artifact.Model, error) {
-	return artifact.Receive(output, true, func(create func(name string) (io.WriteCloser, error)) error {
-		for _, name := range model.FileNames() {
-			to, err := create(name)
-			if err != nil {
-				return err
-			}
-			if err := errors.Join(copyFile(to, filepath.Join(model.Dir(), name)), to.Close()); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-}
-
-func copyFile(to io.Writer, path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer f.Close() // read only
-	_, err = io.Copy(to, f)
-	return err
-}
-
-func (o *Output) put(ctx context.Context, name, file string) error {
-	return o.store.Write(ctx, name, func(w io.Writer) error { return copyFile(w, file) })
-}
-
-// upload writes a model to a directory of an object store. It first deletes what other models have left there.
-func (o *Output) upload(ctx context.Context, dir string, model *artifact.Model) error {
-	found, err := o.store.List(ctx, dir+"/")
-	if err != nil {
-		return err
-	}
-	wanted := slices.Concat(model.FileNames(), logFiles, []string{artifact.ReportFile})
-	for _, name := range found {
-		if slices.Contains(wanted, path.Base(name)) {
-			continue
-		}
-		if err := o.store.Remove(ctx, name); err != nil {
-			return err
-		}
-	}
-	for _, name := range model.FileNames() {
-		if err := o.put(ctx, path.Join(dir, name), filepath.Join(model.Dir(), name)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// copyLogs replaces the logFiles in a directory of the output by those of an entry, which may have none.
-func (o *Output) copyLogs(ctx context.Context, dir string, e Entry) error {
+// installLogs replaces the output's own logFiles by those of an entry, which may have none.
+func (o *Output) installLogs(ctx context.Context, e Entry) error {
 	for _, name := range logFiles {
 		file, err := e.logFile(name)
-		if err == nil && file != "" {
-			err = o.put(ctx, path.Join(dir, name), file)
-		} else if err == nil {
-			err = o.store.Remove(ctx, path.Join(dir, name))
+		switch {
+		case err != nil:
+		case file == "":
+			err = o.removeFile(ctx, name)
+		case !o.local():
+			err = o.writeFile(ctx, name, contentOf(file))
+		default:
+			if err = o.mayChange(ctx); err == nil {
+				err = copyLog(o.path, file)
+			}
 		}
 		if err != nil {
 			return err
@@ -177,43 +210,41 @@ func (o *Output) copyLogs(ctx context.Context, dir string, e Entry) error {
 	return nil
 }
 
-// logFile returns the path of one of the entry's logs, or "" if it has none of that name. A symbolic link does not count,
-// since a job on a shared node could use one to have a file copied that it may not read.
-func (e Entry) logFile(name string) (string, error) {
-	if e.Logs == "" {
-		return "", nil
-	}
-	file := filepath.Join(e.Logs, name)
-	info, err := os.Lstat(file)
-	if errors.Is(err, fs.ErrNotExist) || err == nil && !info.Mode().IsRegular() {
-		return "", nil
-	}
-	return file, err
+func (o *Output) writeReport(ctx context.Context, dir string, report *artifact.Report) error {
+	return o.writeFile(ctx, path.Join(dir, artifact.ReportFile), encodeReport(report))
 }
 
-func (o *Output) writeReport(ctx context.Context, dir string, report *artifact.Report) error {
-	return o.store.Write(ctx, path.Join(dir, artifact.ReportFile), func(w io.Writer) error {
+func encodeReport(report *artifact.Report) func(io.Writer) error {
+	return func(w io.Writer) error {
 		e := json.NewEncoder(w)
 		e.SetIndent("", "  ")
 		return e.Encode(report)
-	})
+	}
 }
 
-// remove deletes a directory with a model, so that it is complete or gone at any moment. files are those in it.
-func (o *Output) remove(ctx context.Context, dir string, files []string) error {
+// remove deletes a directory with a model, so that it is complete or gone at any moment. It need not exist.
+func (o *Output) remove(ctx context.Context, dir string) error {
 	if o.local() {
-		aside := filepath.Join(o.path, tempDir)
-		err := os.RemoveAll(aside) // a command that was killed may have left it
-		if err == nil {
-			err = o.rename(dir, tempDir)
-		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		aside, release := o.newTempDir()
+		defer release()
+		if err := o.rename(ctx, dir, aside); !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		return os.RemoveAll(aside)
+		return nil
 	}
-	for _, name := range append([]string{path.Join(dir, artifact.ModelFile)}, files...) {
-		if err := o.store.Remove(ctx, name); err != nil {
+	names, err := o.store.List(ctx, dir+"/")
+	if err != nil || len(names) == 0 {
+		return err
+	}
+	first := path.Join(dir, artifact.ModelFile)
+	if err := o.removeFile(ctx, first); err != nil {
+		return err
+	}
+	for _, name := range names {
+		if name == first {
+			continue
+		}
+		if err := o.removeFile(ctx, name); err != nil {
 			return err
 		}
 	}
@@ -226,7 +257,11 @@ func (o *Output) removeLeftovers() {
 	if !o.local() {
 		return
 	}
-	os.RemoveAll(filepath.Join(o.path, tempDir))
+	// The directory is renamed first, so that a stalled command cannot publish one that is partly deleted.
+	aside := filepath.Join(o.path, tempDir+".old")
+	os.RemoveAll(aside)
+	_ = os.Rename(filepath.Join(o.path, tempDir), aside)
+	os.RemoveAll(aside)
 	for _, dir := range []string{o.path, filepath.Join(o.path, artifact.RejectedDir)} {
 		entries, _ := os.ReadDir(dir)
 		for _, e := range entries {
@@ -237,115 +272,4 @@ func (o *Output) removeLeftovers() {
 			}
 		}
 	}
-}
-
-// fetch returns the entry whose model is in one directory of the output, and whose report and logs are in another. It
-// verifies the model. release removes the copy that it has made of an entry in an object store.
-func (o *Output) fetch(ctx context.Context, modelDir, reportDir string) (e Entry, release func(), err error) {
-	root, release := o.path, func() {}
-	if !o.local() {
-		if root, err = os.MkdirTemp(scratch.TempDir(), "parley-version-"); err != nil {
-			return e, nil, err
-		}
-		release = func() { os.RemoveAll(root) }
-		err = o.download(ctx, root, modelDir, reportDir)
-	}
-	if err == nil {
-		e, err = OpenEntry(filepath.Join(root, modelDir), filepath.Join(root, reportDir))
-	}
-	if err != nil {
-		release()
-		return e, nil, err
-	}
-	return e, release, nil
-}
-
-func (o *Output) download(ctx context.Context, root, modelDir, reportDir string) error {
-	names, err := o.store.List(ctx, modelDir+"/")
-	if err != nil {
-		return err
-	}
-	for _, name := range append([]string{artifact.ReportFile}, logFiles...) {
-		if name = path.Join(reportDir, name); !slices.Contains(names, name) {
-			names = append(names, name)
-		}
-	}
-	if err := os.MkdirAll(filepath.Join(root, modelDir), 0o700); err != nil {
-		return err
-	}
-	for _, name := range names {
-		if dir := path.Dir(name); dir != modelDir && dir != reportDir {
-			continue
-		}
-		if err := o.get(ctx, name, filepath.Join(root, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-	}
-	return nil
-}
-
-func (o *Output) get(ctx context.Context, name, file string) error {
-	from, err := o.store.Open(ctx, name)
-	if err != nil {
-		return err
-	}
-	defer from.Close() // read only
-	to, err := os.Create(file)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(to, from)
-	return errors.Join(err, to.Close())
-}
-
-// OpenEntry verifies the model in a local directory, and finds its report and logs in another. If the report there is
-// missing or of another model, the entry gets one that is made from model.json, and has no logs.
-func OpenEntry(modelDir, reportDir string) (Entry, error) {
-	model, err := artifact.Verify(modelDir)
-	if err != nil {
-		return Entry{}, err
-	}
-	report, err := artifact.ReadReport(reportDir)
-	switch {
-	case err == nil && report.ModelSHA256 == model.SHA256() && report.Stream == nil:
-		return Entry{Model: model, Report: report, Logs: reportDir}, nil
-	case err == nil && report.ModelSHA256 == model.SHA256():
-		return Entry{Model: model, Report: report}, nil
-	case err == nil || errors.Is(err, fs.ErrNotExist) || param.KindOf(err) == param.Corrupt:
-		return Entry{Model: model, Report: reportOf(model)}, nil
-	}
-	return Entry{}, err
-}
-
-// reportOf returns a report with what model.json knows.
-func reportOf(m *artifact.Model) *artifact.Report {
-	var j struct{ Name string }
-	_ = json.Unmarshal(m.Job, &j) // the name is only shown
-	return &artifact.Report{Job: j.Name, Parley: m.Parley, ModelSHA256: m.SHA256(), DataSHA256: m.DataSHA256,
-		PlanSHA256: m.PlanSHA256, Kernels: m.Kernels, Columns: m.Columns, Threshold: m.Threshold, Metrics: m.Metrics,
-		Decisions: []json.RawMessage{}, Warnings: []param.Warning{}}
-}
-
-// Fetch returns the entry at the URL of an output, of its model directory, of a version or of a rejected model. release
-// removes the copy.
-func Fetch(ctx context.Context, url string, open func(string) (checkpoint.Store, error)) (e Entry, release func(), err error) {
-	url = strings.TrimRight(Resolve(ctx, url, open), "/")
-	o, err := Open(url, open)
-	if err != nil {
-		return e, nil, err
-	}
-	if o.modelFile(ctx, artifact.ModelDir) != nil {
-		return o.fetch(ctx, artifact.ModelDir, ".")
-	}
-	parent, dir := path.Split(url)
-	if o, err = Open(parent, open); err != nil {
-		return e, nil, err
-	}
-	if o.modelFile(ctx, dir) == nil {
-		return e, nil, param.Errorf(param.Invalid, "%s: %w", job.Shown(url), artifact.ErrNoModel)
-	}
-	if dir == artifact.ModelDir {
-		return o.fetch(ctx, dir, ".")
-	}
-	return o.fetch(ctx, dir, dir)
 }

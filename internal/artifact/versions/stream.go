@@ -16,11 +16,11 @@ import (
 // CheckUnused returns an error if the output already has a model or published versions, which a job that starts from
 // scratch would replace. checkpoints is the job's checkpoint location, for the message.
 func (o *Output) CheckUnused(ctx context.Context, checkpoints string) error {
-	complete, _, err := o.list(ctx)
+	list, err := o.List(ctx)
 	if err != nil {
 		return fmt.Errorf("output: %w", err)
 	}
-	if shown := job.Shown(o.path); len(complete) > 0 {
+	if shown := job.Shown(o.path); list.Current() > 0 {
 		return param.Errorf(param.Invalid, "%s has published versions, but %s has no checkpoint with their offsets and optimizer state: restore the checkpoints, return to a version with parley model rollback, or train with --force to start from scratch", shown, checkpoints)
 	} else if f, err := o.store.Open(ctx, artifact.ModelDir+"/"+artifact.ModelFile); err == nil {
 		_ = f.Close() // read only
@@ -43,11 +43,11 @@ type Publication struct {
 // the number of the version. If the model equals the newest version, it keeps that number. If the newest version comes
 // from the same training history and has learned from more rows, Publish does nothing and returns 0.
 func (o *Output) Publish(ctx context.Context, p Publication, keep int) (int, error) {
-	complete, err := o.Numbers(ctx)
+	list, err := o.List(ctx)
 	if err != nil {
 		return 0, err
 	}
-	version, err := o.numberOf(ctx, p.Report, complete)
+	version, err := o.numberOf(ctx, p.Report, list)
 	if err != nil || version == 0 {
 		return 0, err
 	}
@@ -61,19 +61,25 @@ func (o *Output) Publish(ctx context.Context, p Publication, keep int) (int, err
 	if err := o.keepState(ctx, version, p); err != nil {
 		return 0, err
 	}
-	isWritten := slices.Contains(complete, version)
-	if err := o.publish(ctx, Entry{Model: p.Model, Report: p.Report}, version, isWritten, keep); err != nil {
+	o.removeLeftovers()
+	e := Entry{Model: p.Model, Report: p.Report}
+	if version == list.Current() {
+		err = o.complete(ctx, e, version, keep)
+	} else {
+		err = o.publish(ctx, e, version, keep)
+	}
+	if err != nil {
 		return 0, err
 	}
 	return version, nil
 }
 
 // numberOf returns the version number under which the model of a report is published, or 0 if it is outdated.
-func (o *Output) numberOf(ctx context.Context, r *artifact.Report, complete []int) (int, error) {
-	if len(complete) == 0 {
-		return 1, nil
+func (o *Output) numberOf(ctx context.Context, r *artifact.Report, list artifact.VersionList) (int, error) {
+	last := list.Current()
+	if last == 0 {
+		return list.Next(), nil
 	}
-	last := complete[len(complete)-1]
 	newest, err := o.Report(ctx, last)
 	switch {
 	case param.KindOf(err) == param.Corrupt:
@@ -89,13 +95,13 @@ func (o *Output) numberOf(ctx context.Context, r *artifact.Report, complete []in
 	case newest.Rows == r.Rows && newest.ModelSHA256 == r.ModelSHA256:
 		return last, nil
 	}
-	return last + 1, nil
+	return list.Next(), nil
 }
 
 // Recent rebuilds the list artifact.Stream.Versions from the reports of the output's newest versions.
 func (o *Output) Recent(ctx context.Context) (all []artifact.StreamVersion, err error) {
-	complete, err := o.Numbers(ctx)
-	for _, n := range complete[max(0, len(complete)-artifact.RecentVersions):] {
+	list, err := o.List(ctx)
+	for _, n := range list.Complete[max(0, len(list.Complete)-artifact.RecentVersions):] {
 		switch r, err := o.Report(ctx, n); {
 		case err == nil && r.Stream != nil:
 			all = append(all, r.Stream.Newest())

@@ -11,12 +11,14 @@ import (
 // Summary describes a version in the same way, whether a stream, a batch job or a person has published it. It is an
 // element of parley model versions --json, which docs/formats/results.md describes.
 type Summary struct {
-	Version     int          `json:"version"` // 0 for the rejected model
-	ModelSHA256 string       `json:"model_sha256"`
-	Current     bool         `json:"current"`
-	Published   time.Time    `json:"published,omitzero"` // for the rejected model, when it was rejected
-	Window      *plan.Window `json:"window,omitempty"`
-	Rows        int64        `json:"rows"` // the training rows
+	Version     int    `json:"version"` // 0 for the rejected model
+	ModelSHA256 string `json:"model_sha256"`
+	// ModelIdentity is artifact.Model.Identity.
+	ModelIdentity string       `json:"model_identity"`
+	Current       bool         `json:"current"`
+	Published     time.Time    `json:"published,omitzero"` // for the rejected model, when it was rejected
+	Window        *plan.Window `json:"window,omitempty"`
+	Rows          int64        `json:"rows"` // the training rows
 	// Set says on which rows Metrics were measured: test, holdout or train, or for a stream progressive.
 	Set string `json:"set,omitempty"`
 	// Metrics has everything that a requirement can name, such as auc, psi and difference.auc, as far as it was measured.
@@ -33,10 +35,11 @@ type Summary struct {
 // Summaries describes the versions, oldest first.
 func (h *History) Summaries() []Summary {
 	all := []Summary{}
-	for i, v := range h.Versions {
+	for _, v := range h.Versions {
 		s := summaryOf(v.Report)
 		s.Version = v.Number
-		s.Current = i == len(h.Versions)-1
+		s.ModelIdentity = v.Identity
+		s.Current = v.Number == h.list.Current()
 		all = append(all, s)
 	}
 	return all
@@ -47,7 +50,9 @@ func (h *History) PendingRejection() *Summary {
 	if h.Rejected == nil || h.Rejected.Publication.After < h.newest().Number {
 		return nil
 	}
-	return new(summaryOf(h.Rejected))
+	s := summaryOf(h.Rejected)
+	s.ModelIdentity = h.rejectedIdentity
+	return &s
 }
 
 func summaryOf(r *artifact.Report) Summary {

@@ -23,10 +23,21 @@ import (
 // access is denied) and Retryable otherwise; that of a full disk is syscall.ENOSPC.
 func Folder(dir string) Store { return &dirStore{dir: dir, disk: osFileSystem{}} }
 
+// UsingReserve returns a store that may also fill the end of a disk, which a Folder leaves free: see
+// diskspace.NewWriter. It is for what a user cannot do without, such as a rollback. Other stores are returned as they are.
+func UsingReserve(s Store) Store {
+	f, ok := s.(*dirStore)
+	if !ok {
+		return s
+	}
+	return &dirStore{dir: f.dir, disk: f.disk, usesReserve: true}
+}
+
 // dirStore is a Store in a directory.
 type dirStore struct {
-	dir  string
-	disk fileSystem
+	dir         string
+	disk        fileSystem
+	usesReserve bool
 }
 
 // fileSystem has the file operations whose failures tests inject.
@@ -77,7 +88,7 @@ func (f *dirStore) Write(ctx context.Context, name string, write func(io.Writer)
 			f.disk.remove(temp) // the first error says more
 		}
 	}()
-	if err := fill(ctx, temp, out, write, !isMarker(name)); err != nil {
+	if err := f.fill(ctx, temp, out, write, !isMarker(name)); err != nil {
 		return storageError("write", path, err)
 	}
 	if err := f.disk.rename(temp, path); err != nil {
@@ -123,8 +134,12 @@ func (f *dirStore) createTemporary(temp, path string) (out writableFile, err err
 }
 
 // fill writes the new file out, whose name is temp, and closes it. It makes the bytes durable if asked to.
-func fill(ctx context.Context, temp string, out writableFile, write func(io.Writer) error, durable bool) error {
-	err := write(&contextWriter{ctx, diskspace.NewWriter(temp, out)})
+func (f *dirStore) fill(ctx context.Context, temp string, out writableFile, write func(io.Writer) error, durable bool) error {
+	w := diskspace.NewWriter(temp, out)
+	if f.usesReserve {
+		w = diskspace.NewResultWriter(temp, out)
+	}
+	err := write(&contextWriter{ctx, w})
 	if err == nil && durable {
 		err = out.Sync()
 	}

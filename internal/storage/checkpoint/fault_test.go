@@ -192,7 +192,7 @@ func TestFullDisk(t *testing.T) {
 		if err := save(Folder(dir), 1, 1); err != nil {
 			t.Fatal(err)
 		}
-		s := &dirStore{dir, &faulty{fail: operation, err: &os.PathError{Op: "write", Path: "x", Err: syscall.ENOSPC}}}
+		s := &dirStore{dir: dir, disk: &faulty{fail: operation, err: &os.PathError{Op: "write", Path: "x", Err: syscall.ENOSPC}}}
 		err := save(s, 2, 1)
 		if !errors.Is(err, syscall.ENOSPC) || param.KindOf(err) != param.Retryable || !strings.Contains(err.Error(), "free some space") {
 			t.Errorf("%s: %v", operation, err)
@@ -213,7 +213,7 @@ func TestFullDisk(t *testing.T) {
 // A job waits for its markers before its first round and after its last.
 func TestMarkersAreNotSynced(t *testing.T) {
 	for _, operation := range []string{"sync", "sync folder"} {
-		s := &dirStore{t.TempDir(), &faulty{fail: operation, err: errors.New("synced")}}
+		s := &dirStore{dir: t.TempDir(), disk: &faulty{fail: operation, err: errors.New("synced")}}
 		err := errors.Join(Probe(t.Context(), s, "a-1", true), Announce(t.Context(), s, "a-1", Owner{}), Probe(t.Context(), s, "a-1", false), EndProbe(t.Context(), s, "a-1"))
 		if err != nil {
 			t.Errorf("%s: %v", operation, err)

@@ -138,14 +138,22 @@ func Retry(path string, write func() error) error {
 
 // NewWriter returns a writer to the file at path, for an output that a job can do without, such as a checkpoint. Caches
 // give way to it. It leaves the last 16 MiB of the disk, or a tenth of a smaller one, to the job's events and results.
-func NewWriter(path string, file io.Writer) io.Writer { return &sparingWriter{path, file} }
-
-type sparingWriter struct {
-	path string
-	file io.Writer
+func NewWriter(path string, file io.Writer) io.Writer {
+	return &outputWriter{path: path, file: file, spares: true}
 }
 
-func (w *sparingWriter) Write(p []byte) (n int, err error) {
+// NewResultWriter is NewWriter for a result, which may fill the disk.
+func NewResultWriter(path string, file io.Writer) io.Writer {
+	return &outputWriter{path: path, file: file}
+}
+
+type outputWriter struct {
+	path   string
+	file   io.Writer
+	spares bool // it leaves the end of the disk free
+}
+
+func (w *outputWriter) Write(p []byte) (n int, err error) {
 	for n < len(p) && err == nil {
 		err = Retry(w.path, func() error {
 			written, err := w.writePiece(p[n:])
@@ -157,8 +165,8 @@ func (w *sparingWriter) Write(p []byte) (n int, err error) {
 }
 
 // writePiece writes the beginning of p. It takes only a part of the free space, since others may be writing too.
-func (w *sparingWriter) writePiece(p []byte) (int, error) {
-	if u, err := Of(w.path); err == nil {
+func (w *outputWriter) writePiece(p []byte) (int, error) {
+	if u, err := Of(w.path); err == nil && w.spares {
 		if u.Free <= min(u.Size/10, 16<<20) {
 			return 0, syscall.ENOSPC
 		}
