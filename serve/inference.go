@@ -39,6 +39,7 @@ func inference(c *call, q *http.Request) error {
 			request.outputs = value
 		case "parameters":
 			request.parameters = value
+		case "model_name", "model_version": // KServe's client repeats what the path says
 		default:
 			c.unknownKey(string(key), value, inferenceKeys)
 		}

@@ -24,6 +24,7 @@ func TestUnknownParametersWarn(t *testing.T) {
 		{homes, rows + `"params":{"top":3,"explanation":true}}`, ""},
 		{"/v2/models/homes/infer", tensors + `"parameters":{"explain":true}}`, `"outputs": [{"name": "explanation"}]`},
 		{"/v2/models/homes/infer", tensors + `"parameters":{"binary_data_output":true}}`, ""},
+		{"/v2/models/homes/infer", tensors + `"model_name":"homes","model_version":"1"}`, ""},
 	} {
 		w := s.ask(c.path, c.body, targetHeader, "homes")
 		body, header := w.Body.String(), w.Header().Get("Parley-Warning")
