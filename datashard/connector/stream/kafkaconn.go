@@ -30,7 +30,7 @@ func (k *kafka) newClient() error {
 	if err != nil {
 		return err
 	}
-	d.optional.Store(!k.hasTLSOption())
+	d.optional.Store(!k.hasTLSOption() && mechanisms == nil)
 	options := []kgo.Opt{kgo.SeedBrokers(k.brokers...), kgo.ClientID("parley"), kgo.Dialer(d.dial),
 		kgo.RequestTimeoutOverhead(d.timeout), kgo.RequestRetries(0), kgo.DisableClientMetrics()}
 	k.login = &saslChoice{all: mechanisms}
@@ -74,7 +74,8 @@ type brokerDialer struct {
 	timeout time.Duration
 	tls     *tls.Config // or nil
 	// optional allows plaintext connections, until a connection with TLS has succeeded. It is needed because the
-	// certificates in a node's environment may be meant for the brokers of other jobs.
+	// certificates in a node's environment may be meant for the brokers of other jobs. It is never set with a
+	// password, which anybody who can break the handshake would get.
 	optional atomic.Bool
 }
 

@@ -94,7 +94,7 @@ func TestKafkaCAFileImpliesTLS(t *testing.T) {
 	secure := start(kfake.TLS(web.TLS))
 	plain := start(kfake.ListenFn(new(strictListener).listen))
 	login := "ann:pw@" + start(kfake.ListenFn(new(strictListener).listen), kfake.EnableSASL(), kfake.Superuser("SCRAM-SHA-512", "ann", "pw"))
-	for url, connects := range map[string]bool{secure: true, plain: true, plain + "?tls=true": false, login: true, login + "?tls=true": false} {
+	for url, connects := range map[string]bool{secure: true, plain: true, plain + "?tls=true": false, login: false, login + "?tls=false": true} {
 		k := open(t, Config{Path: "kafka://" + url, Format: "vw", Timeout: time.Minute}).(*kafka)
 		_, err := k.metadata(t.Context())
 		if !connects {

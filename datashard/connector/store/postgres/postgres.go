@@ -7,7 +7,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -80,13 +82,37 @@ func Open(ctx context.Context, r store.Request) (_ store.Table, err error) {
 	return t, t.splitParts(ctx, &r)
 }
 
+// noClearPassword is the value of require_auth that allows all methods but a password in clear text.
+const noClearPassword = "!password"
+
+// withoutClearPassword returns settings that send no password in clear text where TLS is optional, as it is by default.
+// Otherwise anybody who can refuse TLS in the server's place would get the password.
+func withoutClearPassword(config *pgconn.Config) *pgconn.Config {
+	hasTLS := func(f *pgconn.FallbackConfig) bool { return f.TLSConfig != nil }
+	if config.RequireAuth != "" || config.TLSConfig == nil && !slices.ContainsFunc(config.Fallbacks, hasTLS) {
+		return config
+	}
+	config = config.Copy()
+	config.AfterNetConnect = func(_ context.Context, attempt *pgconn.Config, conn net.Conn) (net.Conn, error) {
+		attempt.RequireAuth = ""
+		if _, plain := conn.(*net.TCPConn); plain {
+			attempt.RequireAuth = noClearPassword
+		}
+		return conn, nil
+	}
+	return config
+}
+
 // connect opens a connection. Its errors are messages for users, which never include the password.
 func (t *Table) connect(ctx context.Context) (*pgconn.PgConn, error) {
-	c, err := pgconn.ConnectConfig(ctx, t.config)
+	c, err := pgconn.ConnectConfig(ctx, withoutClearPassword(t.config))
 	var server *pgconn.PgError
 	switch {
 	case err == nil:
 		return c, nil
+	case t.config.RequireAuth == "" && strings.Contains(err.Error(), noClearPassword): // pgconn has no type for it
+		return nil, param.Errorf(param.Invalid, "%s: the server asks for the password in clear text, and without TLS: "+
+			"enable TLS or scram-sha-256 there, or allow this with ?sslmode=disable", t.address)
 	case !errors.As(err, &server):
 		return nil, param.Errorf(param.Invalid, "%s: cannot connect: correct the host and port, or start the server (%w)", t.address, store.CauseOf(err))
 	case strings.HasPrefix(server.Code, "28"):

@@ -53,7 +53,21 @@ func New(address, port string) (*Server, error) {
 	}
 	s.base = scheme + net.JoinHostPort(at.Hostname(), cmp.Or(at.Port(), port))
 	s.client.Transport = source.NewIdleTimeoutTransport(idleTimeout)
+	s.client.CheckRedirect = checkRedirect
 	return s, nil
+}
+
+// checkRedirect refuses to leave TLS, since net/http sends the credentials again to the same host.
+func checkRedirect(next *http.Request, via []*http.Request) error {
+	const most = 10
+	switch {
+	case via[0].URL.Scheme == "https" && next.URL.Scheme != "https":
+		return param.Errorf(param.Invalid, "the server redirects from https to http on %s, which would reveal the "+
+			"credentials: give that address if it can be trusted", next.URL.Host)
+	case len(via) > most:
+		return param.Errorf(param.Invalid, "the server redirects more than %d times: give the final address", most)
+	}
+	return nil
 }
 
 // Close ends the connections.
@@ -125,6 +139,9 @@ func (s *Server) unreached(ctx context.Context, err error) error {
 	}
 	if request, ok := errors.AsType[*url.Error](err); ok { // its text has the whole address
 		err = request.Err
+	}
+	if param.KindOf(err) == param.Invalid {
+		return s.Invalid("%w", err)
 	}
 	return s.Lost(err)
 }
