@@ -18,7 +18,7 @@ const LockFile = "lock"
 // LockDataDir creates a data directory and reserves it for this process, until release is called or the process ends.
 // It fails if another process has reserved it. On a file system without locks it reserves nothing.
 func LockDataDir(dir string) (release func(), err error) {
-	if err := os.MkdirAll(dir, 0o755); errors.Is(err, syscall.ENOTDIR) {
+	if err := os.MkdirAll(dir, 0o700); errors.Is(err, syscall.ENOTDIR) {
 		return nil, param.Errorf(param.Invalid, "the data directory %s is a file, or lies below one: choose another with --data-dir", dir)
 	}
 	f, err := os.OpenFile(filepath.Join(dir, LockFile), os.O_RDWR|os.O_CREATE, 0o644) // NFS locks only files that are open for writing

@@ -61,6 +61,9 @@ func (n *Node) httpConfig(r *apiBackend) httpapi.Config {
 	if c, ok := n.config.Blocks.(interface{ Stats() shardcache.Stats }); ok {
 		config.Cache = c.Stats
 	}
+	if n.ownerOnly {
+		config.CheckOwner = checkOwner
+	}
 	if g := n.config.Gossip; g != nil {
 		config.Hosts = g.hosts()
 	}

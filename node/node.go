@@ -91,7 +91,7 @@ type Config struct {
 	Limits       coordinator.Limits
 	Room         coordserver.QueueLimits     // how many jobs a coordinator takes; the zero value is its default
 	Keep         coordserver.RetentionPolicy // how long finished jobs are kept; the zero value is the default
-	Insecure     bool                        // allow addresses beyond loopback without authentication
+	Insecure     bool                        // allow all users, and addresses beyond loopback, without authentication
 	// Keys is the node's identity in a cluster with TLS. If set, mutual TLS over TCP replaces Network.
 	Keys  *pki.Identity
 	HTTP  string // host:port of the HTTP endpoint; empty for none
@@ -123,6 +123,8 @@ type Config struct {
 
 // Node is one member of a cluster, with the services of its roles.
 type Node struct {
+	ownerOnly bool // the node has no TLS, and other users of this machine can only view it
+
 	hearing   *rpc.Hearing
 	monitor   *reach.Monitor // of workNetwork; nil within one process
 	config    Config
@@ -173,18 +175,23 @@ func New(config Config) (*Node, error) {
 	if config.Keys != nil {
 		config.Network = Secure(config.Keys)
 	}
-	hearing := new(rpc.Hearing)
-	var monitor *reach.Monitor
-	if tcp, ok := config.Network.(rpc.TCP); ok {
-		tcp.Hearing = hearing
-		config.Network = tcp
-		monitor = reach.NewMonitor(tcp, hearing, config.Logger)
-	}
 	listener, err := config.Network.Listen(config.Bind)
 	if err != nil {
 		return nil, err
 	}
+	ownerOnly := protectsOwner(&config, listener.Addr())
+	hearing := new(rpc.Hearing)
+	var monitor *reach.Monitor
+	if tcp, ok := config.Network.(rpc.TCP); ok {
+		tcp.Hearing = hearing
+		if ownerOnly {
+			tcp.Callee = checkCallee
+		}
+		config.Network = tcp
+		monitor = reach.NewMonitor(tcp, hearing, config.Logger)
+	}
 	n := &Node{config: config, permit: allowed, listener: listener, address: advertised(config, listener.Addr())}
+	n.ownerOnly = ownerOnly
 	n.hearing = hearing
 	n.monitor = monitor
 	hearing.SetAddress(n.address)
@@ -224,8 +231,12 @@ func validate(c *Config) error {
 	if host, _, _ := net.SplitHostPort(c.Bind); c.Gossip != nil && c.Gossip.Advertise == "" && unspecified(host) {
 		return param.Errorf(param.Invalid, "bind address %s means all interfaces: use --advertise to specify the host name or address at which other nodes reach this one", c.Bind)
 	}
-	if err := os.MkdirAll(filepath.Join(c.DataDir, ModelsDir), 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Join(c.DataDir, ModelsDir), 0o700); err != nil {
 		return param.Errorf(param.Invalid, "data directory: %w", err)
+	}
+	// The data directory itself may have other uses. Those with models, code and rows are for this user alone.
+	for _, dir := range []string{ModelsDir, CoordinatorDir, CoordinatorDir + coordserver.BrokenSuffix} {
+		_ = os.Chmod(filepath.Join(c.DataDir, dir), 0o700) // it may be missing, and some file systems have no permissions
 	}
 	return nil
 }

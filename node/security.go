@@ -66,8 +66,11 @@ var methodRoles = map[string][]string{
 	rpc.ExchangeMethod:                            {Trainer, Server},     // servers update replicas
 }
 
-// guard returns the Authorizer that checks each call against methodRoles, or nil in a cluster without TLS.
+// guard returns the Authorizer that checks each call against methodRoles. It is nil if everybody may do everything.
 func (n *Node) guard() rpc.Authorizer {
+	if n.ownerOnly {
+		return guardOwner
+	}
 	if n.config.Keys == nil {
 		return nil
 	}

@@ -90,7 +90,7 @@ func (c StoreChange) Apply(dir string) error {
 	if c.Remove {
 		return os.RemoveAll(dir)
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
 	for _, f := range c.Files {
@@ -128,7 +128,7 @@ func (f FileWrite) apply(dir string) error {
 	path := filepath.Join(dir, f.Name)
 	switch {
 	case f.Name == eventsFile:
-		return writeAt(path, f.At, f.Data, 0o644)
+		return writeAt(path, f.At, f.Data, 0o600)
 	case f.Of == "": // readable only by its owner, since state.json has the job's secret
 		return renameio.WriteFile(path, f.Data, 0o600, renameio.WithTempDir(dir))
 	}

@@ -35,7 +35,7 @@ func Restore(file, dir string) (jobs int, err error) {
 	if isTruncated(f) {
 		return 0, fmt.Errorf("%s: corrupt backup: the file is truncated; copy it again", file)
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return 0, err
 	}
 	temporary, err := os.MkdirTemp(dir, ".restore-")
@@ -141,7 +141,7 @@ func unpackTo(r *tar.Reader, dir string) error {
 			return fmt.Errorf("unexpected file %q in the backup", h.Name)
 		}
 		path := filepath.Join(dir, h.Name)
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 			return err
 		}
 		f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600) // data URLs may contain passwords

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"net"
 	"net/http"
 	"strings"
 
@@ -9,7 +10,8 @@ import (
 	"parley/internal/param"
 )
 
-// accessLevel is the permission that a route requires. Without authentication all routes are open.
+// accessLevel is the permission that a route requires. Without tokens, Config.CheckOwner decides on those above
+// accessRead.
 type accessLevel int
 
 const (
@@ -32,6 +34,15 @@ func (a *api) authorize(r route) http.HandlerFunc {
 	if a.ReadOnly && r.access > accessRead {
 		r.handle = func(w http.ResponseWriter, _ *http.Request) {
 			problem(w, http.StatusForbidden, "this endpoint is read-only: its command controls the job and saves the model")
+		}
+	}
+	if a.CheckOwner != nil && r.access > accessRead {
+		return func(w http.ResponseWriter, q *http.Request) {
+			if err := a.CheckOwner(q.Context().Value(connKey{}).(net.Conn)); err != nil {
+				problem(w, http.StatusForbidden, err.Error())
+				return
+			}
+			r.handle(w, q)
 		}
 	}
 	if a.Holder == nil || r.access == accessPublic {

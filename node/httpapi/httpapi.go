@@ -11,6 +11,7 @@ import (
 	"embed"
 	"encoding/json"
 	"io"
+	"net"
 	"net/http"
 	"net/http/pprof"
 	"regexp"
@@ -89,6 +90,9 @@ type Config struct {
 	Fallbacks func() int64
 	// Holder authenticates a token. It is nil in a cluster without TLS.
 	Holder func(ctx context.Context, token string) (*pki.Caller, error)
+	// CheckOwner returns an error if the client of a connection may only view the cluster. It is nil with Holder, and if
+	// all clients may do everything.
+	CheckOwner func(net.Conn) error
 	// Ends returns when the node's certificate expires; nil without one.
 	Ends func() time.Time
 }

@@ -47,7 +47,7 @@ func (h *Host) fetch(ctx context.Context, from raftgroup.ID, index uint64) error
 		return err
 	}
 	next := h.config.JobsDir + newSuffix
-	if err := errors.Join(os.RemoveAll(next), os.MkdirAll(next, 0o755)); err != nil {
+	if err := errors.Join(os.RemoveAll(next), os.MkdirAll(next, 0o700)); err != nil {
 		return err
 	}
 	for {
@@ -114,7 +114,7 @@ func appendToFile(dir string, m *parleyv1.FetchReply) error {
 		return param.Errorf(param.Invalid, "invalid file name %q in a snapshot", m.GetName())
 	}
 	path := filepath.Join(dir, m.GetName())
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
