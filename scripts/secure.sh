@@ -127,12 +127,13 @@ words=(secret-name secret-path secret-size secret-oslo)
 record "$work/keys.wire"
 first=$(address 1):7700 began=$(date +%s%N)
 start 1 one parley agent --bind "$first" --http "$(address 1):7780"
-within 10 "the line for the next machine" grep -q 'PARLEY_TOKEN=join-' "$work/one.log"
-line=$(grep -o 'PARLEY_TOKEN=join-.*' "$work/one.log")
+within 10 "the line for the next machine" grep -q 'PARLEY_TOKEN=TOKEN' "$work/one.log"
+keys=$work/1/.cache/parley-data/7700/security
+line=$(grep -o 'PARLEY_TOKEN=TOKEN.*' "$work/one.log")
+line=${line/=TOKEN/=$(cat "$keys/join.token")}
 start 2 two bash -c "${line/HOST/$(address 2)}"
 start 3 three bash -c "${line/HOST/$(address 3)}"
 third=$!
-keys=$work/1/.cache/parley-data/7700/security
 token=@$keys/admin.token
 within 10 "a cluster of three" has_three "$first"
 took=$((($(date +%s%N) - began) / 1000000))

@@ -107,7 +107,6 @@ type membership struct {
 	identity *pki.Identity
 	ca       *pki.Authority // the CA; nil for a node that joined with a token
 	dir      string         // the credentials directory, if it holds the CA
-	created  bool           // the credentials were created at this start
 }
 
 // usesTLS reports whether the flags and the address enable TLS and authentication.
@@ -184,7 +183,6 @@ func (o *memberOptions) loadOrCreateCA(ctx context.Context, self pki.Subject, ow
 			return nil, exit.Usagef("this node has no token to join the cluster: start it with the command that the cluster's first node printed, or with --insecure if the cluster does not use TLS and authentication")
 		}
 		m.ca, err = pki.Create(m.dir, pki.DefaultLife)
-		m.created = true
 	}
 	if err == nil {
 		self.Hosts = append(self.Hosts, o.joinNames()...)
@@ -193,11 +191,11 @@ func (o *memberOptions) loadOrCreateCA(ctx context.Context, self pki.Subject, ow
 	return m, err
 }
 
-// printJoinInstructions prints how to add nodes to the cluster. The join token is shown only when it is new or on a terminal.
-// Otherwise its file is named, because output that is printed at every start ends up in logs.
+// printJoinInstructions prints how to add nodes to the cluster. The join token is shown only on a terminal.
+// Otherwise its file is named, because other output ends up in logs.
 func (m *membership) printJoinInstructions(out io.Writer, terminal bool, address string, o *memberOptions, coordinators int) {
 	token, where := "TOKEN", " and TOKEN with the contents of "+filepath.Join(m.dir, pki.TokenFile(pki.Join))
-	if t, err := pki.FirstToken(m.dir, pki.Join); err == nil && (m.created || terminal) {
+	if t, err := pki.FirstToken(m.dir, pki.Join); err == nil && terminal {
 		token, where = t.Text(), ""
 	}
 	bind, more := "HOST:7700", ""

@@ -43,7 +43,7 @@ func TestMember(t *testing.T) {
 			continue
 		}
 		var said strings.Builder
-		m.printJoinInstructions(&said, false, "first:7700", &c.o, 0)
+		m.printJoinInstructions(&said, true, "first:7700", &c.o, 0)
 		want := "agent --bind HOST:7700 --join first:7700 --label \"new label\""
 		if c.o.secure {
 			want = "agent --bind 127.0.0.1:0 --join first:7700 --secure --label \"new label\""
@@ -54,6 +54,11 @@ func TestMember(t *testing.T) {
 		}
 		if line := invitation.FindStringSubmatch(said.String()); line == nil || line[2] != want || line[1] != strings.TrimSpace(string(token)) {
 			t.Errorf("%s", said.String())
+		}
+		var log strings.Builder
+		m.printJoinInstructions(&log, false, "first:7700", &c.o, 0)
+		if strings.Contains(log.String(), strings.TrimSpace(string(token))) || !strings.Contains(log.String(), "join.token") {
+			t.Errorf("a log must name the file of the token, and not have the token:\n%s", log.String())
 		}
 	}
 }

@@ -136,7 +136,7 @@ func (s *secretsTest) check() {
 		secrets = append(secrets, strings.TrimSpace(s.read("nodes/1/security/join.token")), strings.TrimSpace(s.read("nodes/1/security/admin.token")))
 	}
 	for _, n := range s.nodes {
-		s.said.WriteString(invitation.ReplaceAllString(n.errOut.String(), "")) // has the join token on purpose
+		s.said.WriteString(n.errOut.String())
 	}
 	has := func(text string) bool {
 		return slices.ContainsFunc(secrets, func(secret string) bool { return strings.Contains(text, secret) })

@@ -11,6 +11,9 @@ import (
 // invitation is the line that the first node of a cluster with keys prints for the next one.
 var invitation = regexp.MustCompile(`PARLEY_TOKEN=(\S+) parley (agent .*)`)
 
+// joinTokenFile finds the file that the invitation names in a log.
+var joinTokenFile = regexp.MustCompile(`the contents of (.*join\.token)`)
+
 // startInvited starts a node by the line that another one has printed.
 func startInvited(t *testing.T, first *agentProcess, flags ...string) *agentProcess {
 	t.Helper()
@@ -19,7 +22,7 @@ func startInvited(t *testing.T, first *agentProcess, flags ...string) *agentProc
 	}
 	line := invitation.FindStringSubmatch(first.errOut.String())
 	c := parley(t, slices.Concat(strings.Fields(line[2]), []string{"--data-dir", t.TempDir()}, flags)...)
-	c.Env = append(c.Env, tokenVariable+"="+line[1])
+	c.Env = append(c.Env, tokenVariable+"=@"+joinTokenFile.FindStringSubmatch(first.errOut.String())[1])
 	return startAgentCommand(t, c)
 }
 
@@ -39,9 +42,9 @@ func TestSecureCluster(t *testing.T) {
 		t.Errorf("not three nodes:\n%s", s)
 	}
 	said := first.errOut.String() + nodes[1].errOut.String() + nodes[2].errOut.String()
-	for file, times := range map[string]int{"join.token": 1, "admin.token": 0} {
-		if shown := strings.Count(said, strings.TrimSpace(p.read("first/security/"+file))); shown != times {
-			t.Errorf("the secret of %s is shown %d times, not %d", file, shown, times)
+	for _, file := range []string{"join.token", "admin.token"} {
+		if strings.Contains(said, strings.TrimSpace(p.read("first/security/"+file))) {
+			t.Errorf("the secret of %s is in a log", file)
 		}
 	}
 	first.kill(t)
