@@ -42,7 +42,8 @@ import (
 
 // Listing holds the files of a source and their format. It is immutable. NewScanner takes ownership of its files.
 type Listing struct {
-	source     *Source             // a copy of the caller's, with the detected format
+	source     *Source             // a copy of the caller's, with the detected format and without secrets
+	addresses  addresses           // those of the caller's source in full, only to open them
 	policy     *columnuse.Policy   // decides how the source's columns are read
 	access     *objectstore.Access // opens files and URLs, as options allows
 	options    Options             // with their defaults
@@ -62,7 +63,7 @@ type Listing struct {
 func newListing(source Source, options Options) (*Listing, error) {
 	if format.Named(source.Format) == nil && source.Format != "" {
 		return nil, param.Errorf(param.Invalid, "%s: unknown format %s: the formats are %s",
-			source.Path, table.Quote(source.Format), strings.Join(format.Names(), ", "))
+			job.Shown(source.Path), table.Quote(source.Format), strings.Join(format.Names(), ", "))
 	}
 	l := &Listing{options: options.withDefaults(), sizes: rawfile.DefaultLimits}
 	l.access = l.options.access()
@@ -70,7 +71,8 @@ func newListing(source Source, options Options) (*Listing, error) {
 	// current data rules. The exception is an interrupted job of an earlier release, which must find the rows that it
 	// has begun with.
 	matchesNames := source.Fitted != nil || source.Spec.Stream || source.Spec.Rules.Has(compat.ColumnsByName)
-	l.source = &source
+	l.addresses = addresses{source.Path, source.Labels, source.Vocab, source.Classes}
+	l.source = new(source.withAddresses(l.addresses.shown()))
 	l.policy = columnuse.NewPolicy(source.request(), matchesNames)
 	return l, nil
 }
@@ -88,9 +90,9 @@ func (l *Listing) decoderConfig(spooler *spool.Spooler) decoder.Config {
 		Stored:    l.format,
 		Lake:      l.lake,
 		Keys:      columnuse.PartitionKeys{Names: l.keyNames, Outer: l.outerKeys},
-		Labels:    l.source.Labels,
-		Vocab:     l.source.Vocab,
-		ClassFile: l.source.Classes,
+		Labels:    l.addresses.labels,
+		Vocab:     l.addresses.vocab,
+		ClassFile: l.addresses.classes,
 		Policy:    l.policy,
 		Where:     l.where,
 		InOrder:   l.source.InOrder,
@@ -173,7 +175,7 @@ func (l *Listing) findFormatAndKeys(ctx context.Context, folder *laketable.Root)
 	}
 	// The files of group sizes are read only for a ranking (data.group), or if the caller wants the query id back.
 	if s.Format == "libsvm" && (s.Spec.Group != "" || slices.Contains(s.Keep, job.QueryColumn)) {
-		location.AttachQueryFiles(ctx, s.Path, l.files, queryFiles, l.access)
+		location.AttachQueryFiles(ctx, l.addresses.path, l.files, queryFiles, l.access)
 	}
 	l.selectKeys()
 	return nil
@@ -227,7 +229,7 @@ func (l *Listing) listDocuments(ctx context.Context) (err error) {
 	if l.source.LastPartitions > 0 {
 		return param.Errorf(param.Invalid, "%s: documents have no partitions: remove last_partitions", l.source.Path)
 	}
-	l.files, l.skipped, err = location.DocumentGroups(ctx, l.source.Path, l.access)
+	l.files, l.skipped, err = location.DocumentGroups(ctx, l.addresses.path, l.access)
 	if err != nil {
 		return err
 	}

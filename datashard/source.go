@@ -101,6 +101,22 @@ type Source struct {
 	GivenRead map[string]string `json:",omitempty"`
 }
 
+// addresses are the paths and URLs of a Source. A URL may have a password or a signature, so a Listing keeps them apart
+// from its Source, which has their printed form. No message about a dataset can then reveal a secret.
+type addresses struct{ path, labels, vocab, classes string }
+
+func (a addresses) shown() addresses {
+	return addresses{job.Shown(a.path), job.Shown(a.labels), job.Shown(a.vocab), job.Shown(a.classes)}
+}
+
+func (s Source) withAddresses(a addresses) Source {
+	s.Path = a.path
+	s.Labels = a.labels
+	s.Vocab = a.vocab
+	s.Classes = a.classes
+	return s
+}
+
 // FittedInput describes the input that a model was trained on, so that new data is read the same way.
 type FittedInput struct {
 	// Transform is the fitted preprocessing, as in plan.Manifest. It is nil if sparse rows were used unchanged.

@@ -152,7 +152,7 @@ func (c *crossValidation) save(outcome *parleyv1.Outcome, output string) (err er
 	if outcome.Report, err = json.Marshal(&report); err != nil || len(c.files) == 0 {
 		return err
 	}
-	file, err := renameio.NewPendingFile(path, renameio.WithTempDir(output), renameio.WithPermissions(0o644))
+	file, err := renameio.NewPendingFile(path, renameio.WithTempDir(output), renameio.WithPermissions(0o600))
 	if err != nil {
 		return err
 	}

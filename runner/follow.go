@@ -29,6 +29,7 @@ func (s *submission) follow(ctx context.Context, id string) (*Result, error) {
 	began := time.Now()
 	outcome, err := s.followAndMirror(ctx, id, w)
 	s.Observer.Idle()
+	s.staged.ended(w.log.Job, false, outcome.GetFault() == nil || outcome.GetHasCheckpoint() || outcome.GetCheckpoint() > 0)
 	switch message := outcome.GetFault().GetMessage(); {
 	case ctx.Err() != nil && (err != nil || outcome.GetFault() != nil):
 		return nil, exit.With(exit.Interrupted, s.interruption(id, outcome))
@@ -50,6 +51,7 @@ func (s *submission) follow(ctx context.Context, id string) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.staged.ended(w.log.Job, true, false)
 	s.removeObsolete(w.log.Job, id, report, began)
 	if p := report.Publication; s.job.Publishes() && p != nil && p.JobID != id {
 		s.warnf("no version is added, since version %d has this job and these rows; --force adds one", p.Version)

@@ -27,6 +27,7 @@ type submission struct {
 	cluster  *connection
 	output   *client.Output
 	rows     *presentRows
+	staged   *stagedRows          // nil unless the job stages rows, and this request follows it
 	history  *versions.History    // of the output before this run; nil unless the job publishes
 	folds    *crossValidation     // nil without Request.Folds
 	sent     *checkpoint.Manifest // of the checkpoint that was uploaded to resume from, or nil
@@ -34,6 +35,9 @@ type submission struct {
 
 // train runs the job, unless it has finished already.
 func (s *submission) train(ctx context.Context) (*Result, error) {
+	if err := checkInputs(s.job); err != nil {
+		return nil, err
+	}
 	_, err := os.Stat(s.job.Output)
 	fresh := errors.Is(err, fs.ErrNotExist)
 	s.rows = s.presentRows(s.job)
@@ -50,6 +54,12 @@ func (s *submission) train(ctx context.Context) (*Result, error) {
 		if s.output, err = s.storage.OpenOutput(ctx, s.job.Output, s.replaces); err != nil {
 			return nil, err
 		}
+	}
+	if err := s.checkOwnFiles(ctx); err != nil {
+		return nil, err
+	}
+	if !s.Detach {
+		s.staged = s.watchStage(s.job)
 	}
 	if s.Once == "" {
 		s.rows.close() // what they have decoded would take the job's memory
@@ -82,10 +92,11 @@ func (s *submission) train(ctx context.Context) (*Result, error) {
 // close releases the rows and the output. fresh says that the output did not exist before this request.
 func (s *submission) close(fresh bool) {
 	s.rows.close()
+	s.staged.release()
 	if s.output != nil {
 		s.output.Close()
 	}
-	if fresh && s.job.Publishes() { // the lock has created it
+	if fresh && (s.job.Publishes() || s.staged != nil) { // the lock or the stage has created it
 		os.Remove(s.job.Output) // fails unless it is empty
 	}
 }

@@ -72,6 +72,7 @@ func (s *submission) submitDetached(ctx context.Context) (*Result, error) {
 // warnSharedOutput warns if another job of the cluster writes to the same output.
 func (s *submission) warnSharedOutput(reply *parleyv1.SubmitReply) {
 	if other := reply.GetBeside(); other != "" {
+		s.staged.share()
 		s.warnf("job %s also writes to %s: the model of the job that finishes first is kept, "+
 			"unless the other job uses --force", other, s.job.Output)
 	}

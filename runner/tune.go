@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -70,6 +71,7 @@ func (r Runner) Tune(ctx context.Context, request Request, s Search) (_ *Tuned, 
 		return &Tuned{Tuner: t}, nil
 	}
 	run.warnOfOtherLosses(t)
+	defer run.watchStage(t.Job()).release()
 	switch err := run.search(ctx, t, s.OnTrial); {
 	case errors.As(err, new(rejectedInput)):
 		return nil, fmt.Errorf("%w%s", err, sampleHint(run.config.Path))
@@ -159,6 +161,9 @@ func (r *tuning) writeBest(t *tune.Tuner) error {
 	text, err := t.BestJob()
 	if err != nil {
 		return err
+	}
+	if !bytes.Equal(text, t.Job().HideSecrets(text)) {
+		return renameio.WriteFile(r.out, text, 0o600, renameio.WithStaticPermissions(0o600))
 	}
 	return renameio.WriteFile(r.out, text, 0o644)
 }

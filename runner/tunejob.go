@@ -67,11 +67,11 @@ func (r *tuning) draftFor(ctx context.Context, path string, overrides []string) 
 	r.config.Args = slices.DeleteFunc(r.config.Args, func(arg string) bool {
 		return !search.IsSpace(arg) && (!strings.HasPrefix(arg, "model.") || strings.HasPrefix(arg, "model.init="))
 	})
+	r.config.Text = j.text
 	if r.DryRun {
-		r.config.Text = j.text
 		return nil
 	}
-	return r.saveDraft(r.config.Path, j.text)
+	return r.saveDraft(r.config.Path, j.HideSecrets(j.text))
 }
 
 // tunedOutput returns an output directory, or a new one beside it if it has a model.

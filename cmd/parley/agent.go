@@ -63,6 +63,7 @@ standard output:
   {"ready":true,"node":"...","bind":"...","gossip":"...","http":""}
 If it has not found any node of --join yet, a field "alone" says why. Logs go to standard error.
 
+On a loopback address, only the user who runs the agent can submit jobs and download models.
 On a non-loopback address, nodes encrypt their traffic and authenticate each other by mutual TLS.
 The first node creates the cluster's credentials (CA and tokens) in the security subdirectory of
 --data-dir, and prints the command that starts the next node on another machine. A node that finds

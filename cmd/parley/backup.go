@@ -35,22 +35,14 @@ already exists; 3 cluster unreachable.`,
 	c.Flags().BoolVar(&force, "force", false, "overwrite FILE if it exists")
 	c.Flags().BoolVar(&o.Credentials, "credentials", false, "include the CA, with its private key, and the tokens")
 	return clusterCommand(c, func(ctx context.Context, cl *client.Client, args []string) error {
-		d, err := newDestination(ctx, args[0], force)
+		d, err := newDestination(ctx, args[0], force, 0o600) // data URLs may contain passwords
 		if err != nil {
 			return err
 		}
 		defer d.end()
-		if err := d.write("", func(w io.Writer) error { return backup.Write(ctx, cl, ownerOnly(w), o) }); err != nil {
+		if err := d.write("", func(w io.Writer) error { return backup.Write(ctx, cl, w, o) }); err != nil {
 			return exit.With(exit.Failed, err)
 		}
 		return d.finish(nil)
 	})
-}
-
-// ownerOnly makes a local file readable only by its owner, because data URLs may contain passwords.
-func ownerOnly(w io.Writer) io.Writer {
-	if f, ok := w.(localFile); ok {
-		_ = f.Chmod(0o600) // some file systems have no permissions
-	}
-	return w
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -16,12 +17,14 @@ import (
 	"parley/datashard"
 	"parley/datashard/connector/objectstore"
 	"parley/datashard/connector/stage"
+	"parley/internal/artifact"
 	"parley/internal/feature/datastats"
 	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/parse/coltype"
 	"parley/internal/plan"
 	"parley/internal/report/display"
+	"parley/node/access"
 	"parley/node/exit"
 )
 
@@ -122,7 +125,14 @@ func (c *dataCheck) runTo(ctx context.Context, quarantine string) error {
 	if quarantine == "" {
 		return c.run(ctx)
 	}
-	f, err := pendingFile(quarantine)
+	err := access.CheckNotInput("--quarantine", quarantine, c.data.Train.Path, cmp.Or(c.data.Test, new(job.Source)).Path)
+	if err == nil {
+		err = checkReplaceable("--quarantine", quarantine, artifact.QuarantineStart)
+	}
+	if err != nil {
+		return exit.With(exit.Usage, err)
+	}
+	f, err := pendingFile(quarantine, 0o600)
 	if err != nil {
 		return fmt.Errorf("--quarantine %w", err)
 	}

@@ -20,6 +20,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/numeric/objective"
 	"parley/internal/report/display"
+	"parley/node/access"
 	"parley/node/exit"
 	"parley/predict/offline"
 )
@@ -108,6 +109,9 @@ func (o convertOptions) run(c *cobra.Command, from, to string) error {
 	if err := o.check(); err != nil {
 		return exit.With(exit.Usage, err)
 	}
+	if access.IsPartOf(to, from) || o.parts > 0 && access.IsPartOf(from, to) {
+		return exit.Usagef("%s would replace the input, which would be lost: choose another name", job.Shown(to))
+	}
 	if o.parts > 0 {
 		removeLeftovers(to)
 		if job.IsStore(from) {
@@ -154,7 +158,7 @@ func convertData(ctx context.Context, o convertOptions, from, to string) error {
 	if err != nil {
 		return err
 	}
-	out, err := newDestination(ctx, to, o.force)
+	out, err := newDestination(ctx, to, o.force, access.ModeOfCopy(from))
 	if err != nil {
 		return err
 	}

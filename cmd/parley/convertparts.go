@@ -11,8 +11,10 @@ import (
 	"parley/datashard"
 	"parley/datashard/connector/stage"
 	"parley/datashard/convert"
+	"parley/internal/job"
 	"parley/internal/report/display"
 	"parley/node"
+	"parley/node/access"
 )
 
 // removeLeftovers removes and reports the temporary directories that killed runs have left next to a directory.
@@ -29,7 +31,7 @@ func (o *convertOptions) stage(ctx context.Context, from, to string) error {
 	r.URL, r.Parts = from, o.parts
 	remote := storage.Remote()
 	defer remote.Close()
-	f, err := o.createDirectory(ctx, remote, to)
+	f, err := o.createDirectory(ctx, remote, from, to)
 	if err != nil {
 		return err
 	}
@@ -45,9 +47,9 @@ func (o *convertOptions) stage(ctx context.Context, from, to string) error {
 }
 
 // createDirectory creates the output directory, which may be in an object store.
-func (o *convertOptions) createDirectory(ctx context.Context, remote *node.Remote, to string) (*stage.OutputDir, error) {
+func (o *convertOptions) createDirectory(ctx context.Context, remote *node.Remote, from, to string) (*stage.OutputDir, error) {
 	if !strings.Contains(to, "://") {
-		return stage.NewOutputDir(to, o.force)
+		return stage.NewOutputDir(to, o.force, access.ModeOfCopy(from))
 	}
 	store, err := remote.Checkpoints(to)
 	if err != nil {
@@ -71,7 +73,7 @@ func (o *convertOptions) splitFiles(ctx context.Context, from, to string) error 
 	}
 	defer d.Close()
 	printWarnings(d.Warnings())
-	f, err := o.createDirectory(ctx, remote, to)
+	f, err := o.createDirectory(ctx, remote, from, to)
 	if err != nil {
 		return err
 	}
@@ -80,7 +82,7 @@ func (o *convertOptions) splitFiles(ctx context.Context, from, to string) error 
 	if err != nil {
 		return err
 	}
-	m := &stage.Manifest{Source: stage.Source{Path: from, Select: o.store.Select}, Schema: stage.ColumnsOf(result.Schema), Rows: result.Rows}
+	m := &stage.Manifest{Source: stage.Source{Path: job.Shown(from), Select: o.store.Select}, Schema: stage.ColumnsOf(result.Schema), Rows: result.Rows}
 	if err := f.End(ctx, m); err != nil {
 		return err
 	}

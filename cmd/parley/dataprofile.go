@@ -86,7 +86,7 @@ func (o *profileOptions) run(ctx context.Context, in *access.Input) (err error) 
 		if info, err := os.Stat(o.page); err == nil && info.IsDir() {
 			return exit.Usagef("--html %s: is a directory: give a file name", o.page)
 		}
-		if page, err = pendingPage(o.page); err != nil {
+		if page, err = createPage(o.page, in.Path); err != nil {
 			return err
 		}
 		defer page.Abort()
@@ -139,6 +139,10 @@ func (o *profileOptions) profile(ctx context.Context, in *access.Input) (*survey
 		for i := range s.Places {
 			s.Places[i].File = in.Name
 		}
+	}
+	if !o.job { // a starter job needs the secrets of its address
+		s.Path = job.Shown(s.Path)
+		s.Catalog = job.Shown(s.Catalog)
 	}
 	if o.label != "" && (!o.job || s.Rows == 0) {
 		err = s.SetLabel(o.label)
@@ -194,7 +198,7 @@ func (o *profileOptions) commandLine(path string) []string {
 		{"table", o.store.Table}, {"query", o.store.Query}, {"where", o.store.Where}, {"order", o.store.Order},
 	} {
 		if flag.value != "" {
-			args = append(args, "--"+flag.name, access.Quoted(flag.value))
+			args = append(args, "--"+flag.name, access.Quoted(job.Shown(flag.value)))
 		}
 	}
 	return args

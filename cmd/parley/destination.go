@@ -8,14 +8,17 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/google/renameio/v2"
 
 	"parley/internal/artifact"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/report/chart"
+	"parley/internal/storage/datafile"
 	"parley/internal/storage/source"
 	"parley/node/access"
 	"parley/node/exit"
@@ -31,6 +34,7 @@ type destination struct {
 	ctx     context.Context
 	name    string
 	remote  *source.Remote // nil for a local file
+	mode    fs.FileMode    // of a local file
 	pending []pending
 }
 
@@ -43,8 +47,8 @@ type pending interface {
 }
 
 // newDestination fails if the destination exists, unless force is set.
-func newDestination(ctx context.Context, name string, force bool) (*destination, error) {
-	d := &destination{ctx: ctx, name: name}
+func newDestination(ctx context.Context, name string, force bool, mode fs.FileMode) (*destination, error) {
+	d := &destination{ctx: ctx, name: name, mode: mode}
 	if strings.Contains(name, "://") {
 		d.remote = source.New(source.Options{Waits: storage.ReportBackoff})
 		if _, err := d.remote.Create(ctx, name); err != nil { // only validates the URL
@@ -85,7 +89,7 @@ func (d *destination) write(suffix string, do func(w io.Writer) error) (err erro
 	if d.remote != nil {
 		p, err = d.remote.Create(d.ctx, d.name+suffix)
 	} else {
-		p, err = pendingFile(d.name + suffix)
+		p, err = pendingFile(d.name+suffix, d.mode)
 	}
 	if err != nil {
 		return err
@@ -95,8 +99,8 @@ func (d *destination) write(suffix string, do func(w io.Writer) error) (err erro
 }
 
 // pendingFile creates a local file under a temporary name in the same directory.
-func pendingFile(name string) (pending, error) {
-	f, err := renameio.NewPendingFile(name, renameio.WithTempDir(filepath.Dir(name)), renameio.WithPermissions(0o644))
+func pendingFile(name string, mode fs.FileMode) (pending, error) {
+	f, err := renameio.NewPendingFile(name, renameio.WithTempDir(filepath.Dir(name)), renameio.WithPermissions(mode))
 	if err != nil {
 		return nil, cannotWrite(name, err)
 	}
@@ -153,20 +157,61 @@ type localFile struct{ *renameio.PendingFile }
 func (f localFile) Commit() error { return f.CloseAtomicallyReplace() }
 func (f localFile) Abort() error  { return f.Cleanup() }
 
-// createPage begins the file of --html, which appears when finishPage has written it.
-func createPage(name string) (pending, error) {
-	if info, err := os.Stat(name); name == "" || err == nil && !info.Mode().IsRegular() {
-		return nil, exit.Usagef("--html %s: not a regular file: choose another file", name)
+// checkReplaceable refuses the file of a flag if it exists, and its beginning does not match the pattern of those that
+// the flag writes.
+func checkReplaceable(flag, name, start string) error {
+	info, err := os.Stat(name)
+	if name == "" || err == nil && !info.Mode().IsRegular() {
+		return exit.Usagef("%s %s: not a regular file: choose another file", flag, name)
 	}
-	if err := scoring.CheckFile(access.SharedPath(name)); err != nil {
-		return nil, fmt.Errorf("--html %w", err)
+	if err != nil || info.Size() == 0 {
+		return nil
 	}
-	return pendingPage(name)
+	if !regexp.MustCompile(start).Match(datafile.Head(name)) {
+		return exit.Usagef("%s %s: Parley has not written this file, so it does not replace it: choose another file, "+
+			"or remove it", flag, name)
+	}
+	return nil
 }
 
-// pendingPage is createPage without its checks of the name.
-func pendingPage(name string) (pending, error) {
-	f, err := renameio.NewPendingFile(name, renameio.WithTempDir(filepath.Dir(name)), renameio.WithPermissions(0o644))
+// checkNotOfModel refuses to replace the data that a model was trained on.
+func checkNotOfModel(out string, m *artifact.Model) error {
+	j, err := m.MadeBy()
+	if err != nil {
+		return nil // the job of a later release may have unknown keys
+	}
+	for _, s := range []*job.Source{&j.Data.Train, j.Data.Test} {
+		if s != nil && (access.IsPartOf(out, s.Path) || access.IsPartOf(out, s.Labels) || access.IsPartOf(out, s.Vocab)) {
+			return exit.Usagef("--out %s is data of the model's job, which would be lost: choose another file", job.Shown(out))
+		}
+	}
+	return nil
+}
+
+// pageStart matches the beginning of all pages that commands write.
+const pageStart = `^<!(?i:doctype) html>
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'`
+
+// createPage begins the file of --html, which appears when finishPage has written it. It replaces only an earlier page.
+// shown are the paths of the data of which the page has rows, if any.
+func createPage(name string, shown ...string) (pending, error) {
+	if err := scoring.CheckFile(access.SharedPath(name)); err != nil && name != "" {
+		return nil, fmt.Errorf("--html %w", err)
+	}
+	if err := checkReplaceable("--html", name, pageStart); err != nil {
+		return nil, err
+	}
+	mode := fs.FileMode(0o644)
+	for _, data := range shown {
+		if data != "" {
+			mode &= access.ModeOfCopy(data)
+		}
+	}
+	f, err := renameio.NewPendingFile(name, renameio.WithTempDir(filepath.Dir(name)), renameio.WithPermissions(mode))
 	if err != nil {
 		return nil, exit.Usagef("--html %s: cannot write there: %w: choose another file", name, param.WithoutPath(err))
 	}
@@ -180,9 +225,9 @@ func finishPage(page pending, name string, html chart.HTML) error {
 	return page.Commit()
 }
 
-// writePage writes the file of --html in one step.
-func writePage(name string, html chart.HTML) error {
-	page, err := createPage(name)
+// writePage writes the file of --html in one step. shown is as in createPage.
+func writePage(name string, html chart.HTML, shown ...string) error {
+	page, err := createPage(name, shown...)
 	if err != nil {
 		return err
 	}

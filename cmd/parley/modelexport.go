@@ -2,17 +2,22 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"parley/internal/artifact"
+	"parley/internal/job"
 	"parley/internal/plan"
+	"parley/node/access"
 	"parley/node/exit"
 	"parley/predict/export"
 	"parley/predict/export/onnx"
 	"parley/predict/export/sql"
+	"parley/predict/scoring"
 )
 
 func modelExportCommand() *cobra.Command {
@@ -90,10 +95,13 @@ func exportFormat(name string, options sql.Options) (export.Format, error) {
 // exportModel writes the exported file atomically, or to standard output if out is empty.
 func exportModel(ctx context.Context, model string, format export.Format, out string) error {
 	if strings.Contains(out, "://") {
-		return exit.Usagef("--out %s: export writes only local files: give a local path", out)
+		return exit.Usagef("--out %s: export writes only local files: give a local path", job.Shown(out))
 	}
 	if out != "" {
 		if _, err := (&destination{name: out}).exists(""); err != nil { // also rejects what is not a regular file
+			return err
+		}
+		if err := checkExportPath(out); err != nil {
 			return err
 		}
 	}
@@ -109,7 +117,10 @@ func exportModel(ctx context.Context, model string, format export.Format, out st
 	if out == "" {
 		return format.Write(escapedOnTerminal(os.Stdout, false), m)
 	}
-	f, err := pendingFile(out)
+	if err := checkNotOfModel(out, m); err != nil {
+		return err
+	}
+	f, err := pendingFile(out, 0o644)
 	if err != nil {
 		return err
 	}
@@ -132,4 +143,21 @@ func exportModel(ctx context.Context, model string, format export.Format, out st
 		warnf("the layers ignore data.offset: add the column %s to the output of the last one", j.Data.Offset.Column)
 	}
 	return f.Commit()
+}
+
+// checkExportPath refuses to replace a file of a model or of a job's results. Outside the directory of a model, an export
+// may have a name such as model.safetensors.
+func checkExportPath(out string) error {
+	if _, err := os.Stat(out); err != nil {
+		return nil
+	}
+	_, err := os.Stat(filepath.Join(filepath.Dir(out), artifact.ModelFile))
+	inModel := err == nil
+	if !inModel && filepath.Ext(out) == ".safetensors" {
+		return nil
+	}
+	if err := scoring.CheckFile(access.SharedPath(out)); err != nil {
+		return fmt.Errorf("--out %w", err)
+	}
+	return nil
 }

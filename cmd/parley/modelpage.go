@@ -1,12 +1,7 @@
 package main
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -30,10 +25,10 @@ func (m *shownModel) writePage(c *cobra.Command, file, data string) error {
 	}
 	parts := []chart.HTML{chart.Section("Metrics", chart.Text(m.describe(j)), metricsCard(&m.Metrics))}
 	if m.Explainer != nil {
-		if err := access.CheckNotInput("--html", file, cmp.Or(data, j.Data.Train.Path)); err != nil {
+		if err := access.CheckNotInput("--html", file, data, j.Data.Train.Path); err != nil {
 			return exit.With(exit.Usage, err)
 		}
-		shap, err := m.shapParts(c, j, data)
+		shap, err := m.shapParts(c, data)
 		if err != nil {
 			return err
 		}
@@ -41,7 +36,7 @@ func (m *shownModel) writePage(c *cobra.Command, file, data string) error {
 	} else if data != "" {
 		return exit.Usagef("--data is for the SHAP values of boosted trees, and the page of this model needs no rows: remove it")
 	}
-	return writePage(file, chart.Page(m.Subject+" of "+j.Name, append(parts, m.Page...)...))
+	return writePage(file, chart.Page(m.Subject+" of "+j.Name, append(parts, m.Page...)...), data)
 }
 
 // metricsCard has a line for each set of rows, and the training rows last.
@@ -62,62 +57,18 @@ func metricsCard(m *artifact.Metrics) chart.HTML {
 	return chart.Card("At the end of training", chart.Table(header, lines))
 }
 
-// shapParts draws the SHAP values of a sample of data, or else of the job's test or training data. If the job's data
-// cannot be read, the page says so.
-func (m *shownModel) shapParts(c *cobra.Command, j *job.Job, data string) (_ []chart.HTML, err error) {
-	from, about := predictRows{Input: offline.Input{Path: data}}, job.Shown(data)+"."
+// shapParts draws the SHAP values of a sample of data. The plots show the values of single rows, so a page has them
+// only if its user names the rows.
+func (m *shownModel) shapParts(c *cobra.Command, data string) ([]chart.HTML, error) {
 	if data == "" {
-		s := &j.Data.Train
-		about = "the training data. The model has seen their labels, so rare categories can seem more important than " +
-			"in new rows. To draw other rows, give them with --data FILE."
-		if test := j.Data.Test; test != nil && checkSmallAndLocal(test.Path) == nil {
-			s, about = test, "the test data."
-		}
-		from.Input = offline.Input{Path: s.Path, Format: s.Format, Columns: s.Columns, HasColumns: true,
-			Vocab: s.MatchedVocab(), Version: string(s.Version), AsOf: s.AsOf}
-		from.LastPartitions, from.Pin = s.LastPartitions, s.Pin
-		from.store.Where, err = s.Where, checkSmallAndLocal(s.Path)
+		return []chart.HTML{chart.Text("SHAP plots show the values of single rows. To add them, give some rows with --data FILE.")}, nil
 	}
-	var rows *batch.CSR
-	if err == nil {
-		rows, err = m.sample(c, from)
-	}
-	if err != nil && (data != "" || c.Context().Err() != nil) {
+	rows, err := m.sample(c, predictRows{Input: offline.Input{Path: data}})
+	if err != nil {
 		return nil, err
-	} else if err != nil {
-		why := fmt.Sprintf("no SHAP plots, since the job's data was not read (%s: %v): give some rows with --data FILE", job.Shown(from.Path), err)
-		warnf("the page has %s", why)
-		return []chart.HTML{chart.Note(chart.Caution, "This page has "+why+".")}, nil
 	}
 	parts, err := m.Explainer.SHAPParts(rows)
-	return slices.Insert(parts, 0, chart.Text(fmt.Sprintf("These are %d rows of %s", rows.Rows(), about))), err
-}
-
-// checkSmallAndLocal returns why a job's data should not be read without being asked for, or nil. Showing a model must
-// not run a command or contact a server that the model names, nor take minutes.
-func checkSmallAndLocal(path string) error {
-	const maxBytes = 1 << 30
-	roots, _ := filepath.Glob(path)
-	if _, err := os.Stat(path); err == nil {
-		roots = []string{path}
-	}
-	var size int64
-	for _, root := range roots {
-		root, _ = filepath.EvalSymlinks(root) // a broken link counts as empty
-		_ = filepath.WalkDir(root, func(name string, _ fs.DirEntry, _ error) error {
-			if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() {
-				size += info.Size()
-			}
-			return nil
-		})
-	}
-	switch {
-	case size == 0 || !filepath.IsAbs(path):
-		return errors.New("no such local file")
-	case size > maxBytes:
-		return errors.New("larger than 1 GiB")
-	}
-	return nil
+	return slices.Insert(parts, 0, chart.Text(fmt.Sprintf("These are %d rows of %s.", rows.Rows(), job.Shown(data)))), err
 }
 
 // sample returns valid rows from all parts of a dataset.

@@ -29,8 +29,8 @@ For a linear model it prints the largest weights (coefficients) with their featu
 Positive weights, which favor the class or a larger value, come first, then negative weights.
 For an additive model (model.gam) it ranks the features and pairs by importance instead. --html
 draws the effect of each feature and pair of a linear or additive model.
-For boosted trees, both rank the features by their share of the gain. The page also has a SHAP
-summary and dependence plots, for a sample of the job's local test or training data, or of --data.
+For boosted trees, both rank the features by their share of the gain. With --data, the page
+also has a SHAP summary and dependence plots, which show the values of a sample of those rows.
 For a custom model, both list its code, inputs, tables and outputs, without running it.
 For als, both list the most popular items, each with those that are most similar to it.
 MODEL is a job's output directory or its model subdirectory; either may be an s3:// URL.
@@ -43,7 +43,7 @@ Exit codes: 0 success; 1 the model is corrupt; 2 usage error, or model not found
 	c.Flags().IntVar(&top, "top", 10, "number of positive and of negative weights to show per class")
 	c.Flags().BoolVar(&asJSON, "json", false, "print model.json with the largest weights")
 	c.Flags().StringVar(&page, "html", "", "also write a self-contained page with the metrics and charts to this file")
-	c.Flags().StringVar(&data, "data", "", "for --html of boosted trees: the rows whose SHAP values are drawn (default: the job's data)")
+	c.Flags().StringVar(&data, "data", "", "for --html of boosted trees: the rows whose SHAP values are drawn")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if top < 0 {
 			return exit.Usagef("--top must be at least 0")

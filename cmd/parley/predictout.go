@@ -19,6 +19,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/storage/checkpoint"
 	"parley/node"
 	"parley/node/access"
 	"parley/node/exit"
@@ -62,7 +63,7 @@ func (f *scoreFlags) run(c *cobra.Command, model, data string) error {
 	if c.Flags().Changed("max-bad-rows") {
 		f.MaxBadRows = &f.maxBadRows
 	}
-	if err := cmp.Or(f.chooseFormat(), f.check(), access.CheckNotInput("--out", f.out, data)); err != nil {
+	if err := cmp.Or(f.chooseFormat(), f.check(), access.CheckNotInput("--out", f.out, data, f.rows.Vocab)); err != nil {
 		return exit.With(exit.Usage, err)
 	}
 	model, release := f.task.pin(c.Context(), model)
@@ -72,6 +73,9 @@ func (f *scoreFlags) run(c *cobra.Command, model, data string) error {
 		return err
 	}
 	defer done()
+	if err := checkNotOfModel(f.out, scorer.Stored); err != nil {
+		return err
+	}
 	if err := f.fitFormat(scorer); err != nil {
 		return exit.With(exit.Usage, err)
 	}
@@ -126,7 +130,14 @@ func (f *scoreFlags) check() error {
 // score writes the output, and removes what it has begun if that fails.
 func (f *scoreFlags) score(c *cobra.Command, remote *node.Remote, model string, scorer *predict.Scorer) (result *scoring.Result, err error) {
 	ctx := c.Context()
-	out, err := scoring.NewOutput(access.SharedPath(f.out), f.Directory, remote.Checkpoints)
+	open := remote.Checkpoints
+	if len(f.rows.Keep) > 0 && access.ModeOfCopy(f.rows.Path) == 0o600 {
+		open = func(dir string) (checkpoint.Store, error) {
+			store, err := remote.Checkpoints(dir)
+			return checkpoint.Private(store), err
+		}
+	}
+	out, err := scoring.NewOutput(access.SharedPath(f.out), f.Directory, open)
 	if err != nil {
 		return nil, fmt.Errorf("--out: %w", err)
 	}

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"parley/datashard/connector/stage"
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/linalg"
@@ -244,14 +245,13 @@ func printMetrics(out io.Writer, m *artifact.Metrics) error {
 	return w.Flush()
 }
 
+// testPath returns the data for the command that is suggested after training.
 func testPath(j *job.Job) string {
-	if j.Data.Test != nil {
-		return j.Data.Test.Path
-	}
-	if job.IsBroker(j.Data.Train.Path) { // only training can read from a message broker
+	path := cmp.Or(j.Data.Test, &j.Data.Train).Path
+	if job.IsBroker(path) || stage.Wrote(j.Data.Stage, path) { // only training reads a broker, and staged rows are deleted
 		return "FILE"
 	}
-	return j.Data.Train.Path
+	return path
 }
 
 // printFolds prints the mean and the standard deviation of each metric. c may be nil.

@@ -41,7 +41,7 @@ func (o *taskFlags) job(t job.Task, rows predictRows, output string) (*job.Job, 
 			source.Format = job.FormatAt(rows.Path, rows.Partitions())
 		}
 	case r.Table+r.Query+r.Order != "":
-		return nil, exit.Usagef("%s: --table, --query and --order apply only to databases such as postgres://", rows.Path)
+		return nil, exit.Usagef("%s: --table, --query and --order apply only to databases such as postgres://", job.Shown(rows.Path))
 	case rows.Path == "-" || err == nil && !info.Mode().IsRegular() && !info.IsDir():
 		return nil, exit.Usagef("trainers cannot read standard input or a pipe: write the rows to a file, or omit --cluster")
 	default:

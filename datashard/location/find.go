@@ -14,6 +14,7 @@ import (
 	"parley/datashard/connector/lake/laketable"
 	"parley/datashard/connector/objectstore"
 	"parley/datashard/rawfile"
+	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/rows/table"
@@ -104,10 +105,10 @@ func (r *resolver) resolve(ctx context.Context, path string) ([]File, error) {
 			"it to a file", path)
 	case err == nil:
 		return locationsOf("", []string{path})
-	case errors.Is(err, fs.ErrNotExist) && strings.ContainsAny(path, "*?["):
+	case errors.Is(err, fs.ErrNotExist) && strings.ContainsAny(path, "*?[") && job.Shown(path) == path:
 		return r.matches(path)
 	}
-	return nil, rawfile.OpenError(path, err)
+	return nil, rawfile.OpenError(job.Shown(path), err)
 }
 
 // objects lists a URL.

@@ -162,7 +162,7 @@ func (l *EventLog) Append(e Event) error {
 	return err
 }
 
-// quarantine adds bad rows to quarantine.jsonl.
+// quarantine adds bad rows to quarantine.jsonl, which only its owner can read.
 func (l *EventLog) quarantine(rows []plan.BadRow) error {
 	if len(rows) == 0 {
 		return nil
@@ -175,7 +175,7 @@ func (l *EventLog) quarantine(rows []plan.BadRow) error {
 		}
 		text = append(append(text, line...), '\n')
 	}
-	file, err := os.OpenFile(filepath.Join(l.output, QuarantineFile), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	file, err := os.OpenFile(filepath.Join(l.output, QuarantineFile), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
 		return err
 	}

@@ -12,13 +12,16 @@ import (
 )
 
 // CheckOutput checks before training that a job can write its results to output. It returns param.Invalid if output
-// already holds a finished model (unless force is set), cannot be written, or is or lies below a file that is not a
-// directory. It does not create the directory, and leaves nothing behind.
+// already holds a finished model (unless force is set), has a user's file in the place of a result, cannot be written,
+// or is or lies below a file that is not a directory. It does not create the directory, and leaves nothing behind.
 func CheckOutput(output string, force bool) error {
 	if output == "" {
 		return param.Errorf(param.Invalid, "output: no directory is given")
 	}
 	if err := checkDestination(filepath.Join(output, ModelDir), force); err != nil {
+		return err
+	}
+	if err := CheckOwnFiles(output, nil, ResultFiles...); err != nil {
 		return err
 	}
 	dir, err := existingAncestor(output)

@@ -197,7 +197,7 @@ func (c *checker) admission(j *Job) {
 // outputPath checks a value that must be a directory or an s3:// URL.
 func (c *checker) outputPath(path, text string) {
 	if scheme.MatchString(text) && !strings.HasPrefix(text, outputScheme) {
-		c.fault(path, "must be a directory or an s3:// URL, not %q", shorten(text))
+		c.fault(path, "must be a directory or an s3:// URL, not %q", shorten(Shown(text)))
 	}
 }
 

@@ -77,10 +77,12 @@ type textSource struct {
 func (s textSource) where(p textPosition) string {
 	switch {
 	case p.override > 0:
-		key, value, found := strings.Cut(s.overrides[p.override-1], "=")
-		if found {
-			key += "=" + Shown(value)
+		text := s.overrides[p.override-1]
+		key, value, found := strings.Cut(text, "=")
+		if !found || scheme.MatchString(text) {
+			return "override " + printable(shownWithin(text))
 		}
+		key += "=" + shownWithin(value)
 		return "override " + printable(key)
 	case p.line > 0:
 		return fmt.Sprintf("%s:%d", printable(s.name), p.line)

@@ -39,7 +39,7 @@ func (r *faultCollector) override(tree *yamlNode) {
 			r.add(at, "", "must be UTF-8 text on one line")
 		case len(text) > maxLine:
 			r.add(at, "", "is longer than 64 KiB")
-		case !ok || path == "":
+		case !ok || path == "" || scheme.MatchString(text):
 			r.add(at, "", "must be key.path=value, such as run.epochs=3")
 		case path == "data.features.min_count" || path == "data.features[].min_count":
 			r.add(at, path, "needs an item, such as data.features[0].min_count; for all categories, set data.min_count")

@@ -1,8 +1,10 @@
 package job
 
 import (
+	"bytes"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"parley/internal/param"
@@ -12,7 +14,11 @@ import (
 const redacted = "***"
 
 var (
-	program = regexp.MustCompile(`^[\w./-]+$`)
+	program   = regexp.MustCompile(`^[\w./-]+$`)
+	objectURL = regexp.MustCompile(`^(?i:s3[an]?|gc?s|az|abfss?|s?(web)?hdfs|file)://`)
+	signed    = regexp.MustCompile(`\?(.*&)?[\w-]*(?i:sig|signature|token)=`)
+	// embedded matches a URL or a command within YAML.
+	embedded = regexp.MustCompile(`[A-Za-z][A-Za-z0-9+.-]*://[^\s'"}]*|\bexec:.*`)
 	// host is one host or several, with their ports, or the beginning of the ARN of a Kinesis stream.
 	host = regexp.MustCompile(`^[^:]*(:[0-9]*)?(,[^:]*(:[0-9]*)?)*$|^\[[0-9a-fA-F:.]*\](:[0-9]*)?$|` +
 		`^arn:aws[a-z-]*:kinesis:[a-z\d-]+:\d{12}:stream$`)
@@ -64,9 +70,29 @@ func Shown(path string) string {
 	return at + rest
 }
 
-// hasQuery reports whether a question mark in a URL ends its path. In names of objects it does not.
+// hasQuery reports whether a question mark in a URL ends its path. In names of objects it does not, unless a signature
+// follows.
 func hasQuery(url string) bool {
-	return strings.HasPrefix(url, "http://") || strings.HasPrefix(url, "https://") || IsStore(url) || IsBroker(url)
+	return scheme.MatchString(url) && (!objectURL.MatchString(url) || signed.MatchString(url))
+}
+
+// shownWithin is Shown for a text that may have addresses anywhere, such as the value of an override.
+func shownWithin(text string) string {
+	if _, command := Command(text); command || scheme.MatchString(text) {
+		return Shown(text)
+	}
+	return embedded.ReplaceAllStringFunc(text, Shown)
+}
+
+// HideSecrets returns the text of a job file with the addresses of the job redacted by Shown.
+func (j *Job) HideSecrets(text []byte) []byte {
+	for _, p := range j.addresses() {
+		if shown := Shown(*p.path); shown != *p.path {
+			text = bytes.ReplaceAll(text, []byte(strconv.Quote(*p.path)), []byte(strconv.Quote(shown)))
+			text = bytes.ReplaceAll(text, []byte(*p.path), []byte(shown))
+		}
+	}
+	return text
 }
 
 // isRedacted reports whether Shown has removed something from a path.

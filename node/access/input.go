@@ -64,7 +64,7 @@ func (in *Input) open(ctx context.Context, stdin io.Reader, r *StoreRequest) (er
 		return in.run(ctx, command)
 	}
 	if r.Table+r.Query+r.Order != "" {
-		return exit.Usagef("%s: --table, --query and --order apply only to databases such as postgres://", path)
+		return exit.Usagef("%s: --table, --query and --order apply only to databases such as postgres://", job.Shown(path))
 	}
 	from := stdin
 	if path == "-" {
@@ -108,7 +108,7 @@ func (in *Input) fetch(ctx context.Context, r store.Request) (err error) {
 	}
 	r.URL, r.Parts = in.Path, runtime.NumCPU()
 	in.Path = filepath.Join(in.Dir, "rows")
-	f, err := stage.NewOutputDir(in.Path, false)
+	f, err := stage.NewOutputDir(in.Path, false, 0o600)
 	if err != nil {
 		return err
 	}
@@ -131,7 +131,7 @@ func (in *Input) run(ctx context.Context, command string) (err error) {
 	if in.Dir, err = tempdir.Make("", "parley-input-"); err != nil {
 		return err
 	}
-	in.Name = in.Path
+	in.Name = job.Shown(in.Path)
 	in.Path, err = stage.Area{Dir: in.Dir, Limit: math.MaxInt64}.Run(ctx, command)
 	return err
 }

@@ -2,10 +2,15 @@ package access
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
+
+	"parley/internal/job"
+	"parley/internal/storage/datafile"
 )
 
 var shellSafe = regexp.MustCompile(`^[\w/.+,:@%=[:^ascii:]-]+$`)
@@ -36,17 +41,69 @@ func SharedPath(path string) string {
 	return path
 }
 
-// CheckNotInput rejects an output file that is the input, or one that its pattern matches.
-func CheckNotInput(flag, out, input string) error {
-	written, err := os.Stat(out)
-	if err != nil || !written.Mode().IsRegular() {
-		return nil
-	}
-	matches, _ := filepath.Glob(input)
-	for _, name := range append(matches, input) {
-		if read, err := os.Stat(name); err == nil && os.SameFile(read, written) {
-			return fmt.Errorf("%s %s is the input, which would be lost: choose another file", flag, out)
-		}
+// CheckNotInput rejects an output file that is one of the inputs, or one of the files that they stand for.
+func CheckNotInput(flag, out string, inputs ...string) error {
+	if slices.ContainsFunc(inputs, func(input string) bool { return IsPartOf(out, input) }) {
+		return fmt.Errorf("%s %s is the input, which would be lost: choose another file", flag, job.Shown(out))
 	}
 	return nil
+}
+
+// IsPartOf reports whether an existing file is read as a part of the data at a path: it is that file, matches that
+// pattern, or is a data file in that directory or in its partitions.
+func IsPartOf(file, data string) bool {
+	if strings.Contains(file, "://") {
+		return file == data
+	}
+	info, err := os.Stat(file)
+	if err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	dir := filepath.Dir(SharedPath(file))
+	places := []fs.FileInfo{info}
+	for inData := !datafile.IsSidecar(filepath.Base(file)); inData; dir = filepath.Dir(dir) {
+		if parent, err := os.Stat(dir); err == nil {
+			places = append(places, parent)
+		}
+		inData = strings.Contains(filepath.Base(dir), "=")
+	}
+	return slices.ContainsFunc(statMatches(data), func(read fs.FileInfo) bool {
+		return slices.ContainsFunc(places, func(place fs.FileInfo) bool { return os.SameFile(read, place) })
+	})
+}
+
+// statMatches describes the file or directory at a path, or else those that it matches as a pattern.
+func statMatches(path string) (found []fs.FileInfo) {
+	if info, err := os.Stat(path); err == nil {
+		return []fs.FileInfo{info}
+	}
+	matches, _ := filepath.Glob(path) // a malformed pattern matches nothing
+	for _, name := range matches {
+		if info, err := os.Stat(name); err == nil {
+			found = append(found, info)
+		}
+	}
+	return found
+}
+
+// ModeOfCopy returns the mode for a file with rows of the data at a path. It is 0644 if all users can read that data
+// on this machine, and otherwise 0600.
+func ModeOfCopy(data string) fs.FileMode {
+	found := statMatches(data)
+	isPrivate := func(info fs.FileInfo) bool { return info.Mode()&0o004 == 0 }
+	private := len(found) == 0 || slices.ContainsFunc(found, isPrivate)
+	if !private {
+		_ = filepath.WalkDir(data+string(filepath.Separator), func(name string, _ fs.DirEntry, _ error) error {
+			info, err := os.Stat(name)
+			private = err == nil && isPrivate(info)
+			if private {
+				return fs.SkipAll
+			}
+			return nil
+		})
+	}
+	if private {
+		return 0o600
+	}
+	return 0o644
 }

@@ -34,7 +34,7 @@ func (w *jobRanges) applyWarmStart(m *parleyv1.Create, ranges []*ps.Range) error
 	defer end()
 	b, err := openWarmStart(dir, j, m)
 	if err != nil && dir != j.Model.Init { // dir is a temporary copy, so name the original
-		err = fmt.Errorf("copy of %s: %w", j.Model.Init, err)
+		err = fmt.Errorf("copy of %s: %w", job.Shown(j.Model.Init), err)
 	}
 	if err != nil {
 		return fmt.Errorf("model.init: %w", err)

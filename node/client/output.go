@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -57,7 +58,7 @@ func OpenOutput(ctx context.Context, output string, force bool, options source.O
 	return o, nil
 }
 
-// probe looks for a model and writes an object, which it removes.
+// probe looks for a model and for a user's files, and writes an object, which it removes.
 func (o *Output) probe(ctx context.Context, force bool) error {
 	model := o.object(artifact.ModelDir + "/" + artifact.ModelFile)
 	there, err := o.remote.Exists(ctx, model)
@@ -71,7 +72,15 @@ func (o *Output) probe(ctx context.Context, force bool) error {
 	if err := o.remote.Put(ctx, probe, strings.NewReader("may be removed\n"), -1); err != nil {
 		return err
 	}
-	return o.remote.Delete(ctx, probe)
+	if err := o.remote.Delete(ctx, probe); err != nil {
+		return err
+	}
+	store, err := o.openStore(o.url)
+	if err != nil {
+		return err
+	}
+	open := func(name string) (io.ReadCloser, error) { return store.Open(ctx, name) }
+	return artifact.CheckOwnFiles(o.url, open, artifact.ResultFiles...)
 }
 
 func (o *Output) object(name string) string { return o.url + "/" + name }

@@ -39,6 +39,9 @@ func OpenVersions(ctx context.Context, j *job.Job, options source.Options) (o *O
 		o.unlock, err = o.Versions.Lock(ctx)
 	}
 	if err == nil {
+		err = o.Versions.CheckOwnFiles(ctx)
+	}
+	if err == nil {
 		adopted, err = o.Versions.Settle(ctx)
 	}
 	if err != nil {

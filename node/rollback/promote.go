@@ -43,6 +43,9 @@ func Promote(ctx context.Context, p Promotion) (version int, model *artifact.Mod
 		return 0, nil, err
 	}
 	defer unlock()
+	if err := output.CheckOwnFiles(ctx); err != nil {
+		return 0, nil, err
+	}
 	ofStream, err := checkNoStream(ctx, output, p.Output, p.Remote)
 	if err != nil {
 		return 0, nil, err

@@ -88,7 +88,7 @@ func (d *Dataset) prepare() error {
 		return err
 	}
 	if n := manifest.Pixels; n > 0 && n != m.Columns && j.Data.Train.Format == "idx" {
-		return param.Errorf(param.Invalid, "%s: has images of %d pixels, but the model was trained on images of %d: use images of the same size", d.input.Path, n, m.Columns)
+		return param.Errorf(param.Invalid, "%s: has images of %d pixels, but the model was trained on images of %d: use images of the same size", d.Path(), n, m.Columns)
 	}
 	reader, err := d.set.NewBatchReader()
 	if err != nil {
@@ -170,7 +170,7 @@ func (d *Dataset) rejectUndefined(b *Batch) {
 			return
 		}
 		clear(rows.Values[rows.Offsets[row]:rows.Offsets[row+1]])
-		bad := plan.BadRow{Row: rows.FirstRow + int64(row), File: d.input.Path, Code: "value", Reason: err.Error()}
+		bad := plan.BadRow{Row: rows.FirstRow + int64(row), File: d.Path(), Code: "value", Reason: err.Error()}
 		if at, found := slices.BinarySearchFunc(b.Bad, bad.Row, func(x plan.BadRow, row int64) int { return int(x.Row - row) }); !found {
 			b.Bad = slices.Insert(b.Bad, at, bad)
 		}

@@ -168,5 +168,5 @@ func (d *Dataset) idColumn() (column int, lines bool, err error) {
 		return 0, true, nil
 	}
 	return 0, false, param.Errorf(param.Invalid, "%s: has no column %s (the columns are %.200s): rename the column with the ids, "+
-		"or give a .txt file with one id per line", d.input.Path, table.Quote(d.input.IDColumns[0]), strings.Join(names, ", "))
+		"or give a .txt file with one id per line", d.Path(), table.Quote(d.input.IDColumns[0]), strings.Join(names, ", "))
 }

@@ -200,7 +200,7 @@ func (in Input) source(m *artifact.Model) (datashard.Source, error) {
 	}
 	s.Format, s.FormatByName = cmp.Or(known, s.Format), known == ""
 	if in.Vocab != "" && !job.HasVocabFile(s.Format) {
-		return s, param.Errorf(param.Invalid, "--vocab applies only to uci-bow and matrix-market data, but %s is %s", in.Path, s.Format)
+		return s, param.Errorf(param.Invalid, "--vocab applies only to uci-bow and matrix-market data, but %s is %s", job.Shown(in.Path), s.Format)
 	}
 	if in.Vocab == "" && s.Format == "uci-bow" && s.Fitted.Words != nil {
 		s.Vocab = vocabBeside(in.Path)
@@ -220,7 +220,7 @@ func takesDocuments(m *artifact.Model) bool {
 // addLabels makes a source for evaluation read its labels as the training data did.
 func (in Input) addLabels(s *datashard.Source, m *artifact.Model) error {
 	if in.Labels != "" && !job.HasLabelFile(s.Format) {
-		return param.Errorf(param.Invalid, "--labels applies only to idx, uci-bow and matrix-market data, but %s is %s", in.Path, s.Format)
+		return param.Errorf(param.Invalid, "--labels applies only to idx, uci-bow and matrix-market data, but %s is %s", job.Shown(in.Path), s.Format)
 	}
 	if s.Evaluation = in.Evaluation; !in.Evaluation || !in.Labeled {
 		return nil

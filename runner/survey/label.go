@@ -116,7 +116,7 @@ func (s *Survey) SetLabel(name string) error {
 	names := buffer.Map(s.Columns, func(c Column) string { return c.Name })
 	i := slices.Index(names, name)
 	if i < 0 {
-		return unknownLabel(s.Path, name, names)
+		return unknownLabel(job.Shown(s.Path), name, names)
 	}
 	c := &s.Columns[i]
 	if !c.canBeLabelWith(param.MaxLabels) {

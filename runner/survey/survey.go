@@ -108,11 +108,11 @@ func (p Profiler) Profile(ctx context.Context, source datashard.Source, options 
 	}
 	if len(source.Columns) > 0 && !job.IsDelimited(source.Format) {
 		return nil, param.Errorf(param.Invalid, "%s: column names apply only to csv and tsv files without a header, and this is %s: remove them, or give the format",
-			source.Path, source.Format)
+			job.Shown(source.Path), source.Format)
 	}
 	for i, name := range source.Columns {
 		if slices.Contains(source.Columns[:i], name) {
-			return nil, param.Errorf(param.Invalid, "%s: two columns are named %s: give each a unique name", source.Path, quoted(name))
+			return nil, param.Errorf(param.Invalid, "%s: two columns are named %s: give each a unique name", job.Shown(source.Path), quoted(name))
 		}
 	}
 	if p.Progress == nil {

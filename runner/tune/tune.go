@@ -19,7 +19,7 @@ import (
 // Config describes a search.
 type Config struct {
 	Path string // of the job file
-	Text []byte // unless it is nil, it stands for that file, which has not been written
+	Text []byte // unless it is nil, it stands for that file, which may be missing or lack secrets
 	// Args are key=FROM..TO or key=A,B,C for the keys to tune, and key=value for overrides of all trials.
 	Args   []string
 	Trials int    // number of trials after the baseline

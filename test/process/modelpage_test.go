@@ -23,12 +23,15 @@ func TestModelPages(t *testing.T) {
 	p.ok("train", "cars.csv", "--label", "y", "--model", "gam", "output=gam")
 	show("gam", `Metrics.*\(gam\).*class="thin"`)
 	p.ok("train", "cars.csv", "--label", "y", "--model", "gbdt", "model.trees=10", "output=trees")
-	show("trees", `Metrics.*first fit.*>holdout<.*>train<.*512 rows of the training data.*SHAP summary.*Dependence on town.*&lt;b&gt;3`)
+	show("trees", `Metrics.*first fit.*>holdout<.*>train<.*give some rows with --data FILE.*Share of the gain`)
+	if strings.Contains(p.read("page.html"), "Dependence on") {
+		t.Error("the page has the values of rows that were not asked for")
+	}
+	show("trees", `512 rows of cars.csv.*SHAP summary.*Dependence on town.*&lt;b&gt;3`, "--data", "cars.csv")
 	show("trees", `30 rows of new.csv.*Dependence on power`, "--data", "new.csv")
 	if err := os.Remove(filepath.Join(p.dir, "cars.csv")); err != nil {
 		t.Fatal(err)
 	}
-	show("trees", `no SHAP plots.*--data FILE.*Share of the gain`)
 	for args, want := range map[string]string{
 		"show trees --data new.csv":                "add --html",
 		"show trees --data new.csv --html new.csv": "is the input",

@@ -19,16 +19,50 @@ import (
 	"parley/internal/param"
 )
 
+// The output of a command is the file commandFile in a directory whose name begins with commandPrefix.
+const (
+	commandPrefix = "exec-"
+	commandFile   = "rows"
+)
+
+// create makes the directory of a local area, and returns the mode of its files. Only their owner can read them, unless
+// the directory is set up for a group: that group can write there, and new files belong to it (chmod 2770).
+func (p Area) create() (fs.FileMode, error) {
+	err := os.MkdirAll(filepath.Dir(filepath.Clean(p.Dir)), 0o755)
+	if err == nil {
+		err = os.MkdirAll(p.Dir, 0o700)
+	}
+	if err != nil {
+		return 0, param.Errorf(param.Invalid, "data.stage: %w", err)
+	}
+	const ofGroup = fs.ModeSetgid | 0o020
+	info, err := os.Stat(p.Dir)
+	if err == nil && info.Mode()&ofGroup == ofGroup {
+		return 0o640, nil
+	}
+	return 0o600, err
+}
+
+// admitReaders opens a new private directory to those who can read files of this mode.
+func admitReaders(dir string, mode fs.FileMode) error {
+	info, err := os.Stat(dir)
+	if err != nil || mode == 0o600 {
+		return err
+	}
+	return os.Chmod(dir, info.Mode()|mode|mode&0o444>>2)
+}
+
 // Run runs a command of the shell, and returns the file with its standard output. What the
 // command says on standard error is in the error if it fails.
 func (p Area) Run(ctx context.Context, command string) (file string, err error) {
 	if p.isRemote() {
 		return p.runRemote(ctx, command)
 	}
-	if err := os.MkdirAll(p.Dir, 0o755); err != nil {
+	mode, err := p.create()
+	if err != nil {
 		return "", err
 	}
-	folder, err := os.MkdirTemp(p.Dir, "exec-")
+	folder, err := os.MkdirTemp(p.Dir, commandPrefix)
 	if err != nil {
 		return "", err
 	}
@@ -37,8 +71,11 @@ func (p Area) Run(ctx context.Context, command string) (file string, err error) 
 			os.RemoveAll(folder)
 		}
 	}()
-	file = filepath.Join(folder, "rows")
-	out, err := os.Create(file)
+	if err := admitReaders(folder, mode); err != nil {
+		return "", err
+	}
+	file = filepath.Join(folder, commandFile)
+	out, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return "", err
 	}
@@ -71,7 +108,7 @@ func (p Area) trim(keep string) {
 	for _, e := range entries {
 		path := filepath.Join(p.Dir, e.Name())
 		info, err := e.Info()
-		if err == nil && e.IsDir() && isStaged(path) {
+		if err == nil && e.IsDir() && isStaged(e.Name()) {
 			usage[path] = usageRecord{sizeOf(path), info.ModTime()}
 		}
 	}
@@ -105,13 +142,9 @@ func Wrote(dir, path string) bool {
 	return in && staged.MatchString(rest)
 }
 
-// isStaged reports whether a directory was created by Ensure or Run, and may therefore be evicted.
-func isStaged(folder string) bool {
-	if strings.HasPrefix(filepath.Base(folder), "exec-") {
-		return true
-	}
-	_, err := ReadManifest(folder)
-	return err == nil
+// isStaged reports whether Ensure or Run has created the directory of this name, so that it may be deleted.
+func isStaged(name string) bool {
+	return staged.MatchString(name+"/") || staged.MatchString(name+"/"+commandFile)
 }
 
 func sizeOf(folder string) (n int64) {

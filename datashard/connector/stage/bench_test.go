@@ -35,7 +35,7 @@ func BenchmarkPostgres(b *testing.B) {
 	to := filepath.Join(b.TempDir(), "rows")
 	b.Run("parley", func(b *testing.B) {
 		for b.Loop() {
-			f, err := NewOutputDir(to, true)
+			f, err := NewOutputDir(to, true, 0o600)
 			if err == nil {
 				_, err = Write(b.Context(), store.Request{URL: address, Table: "big", Parts: 4}, f, nil)
 			}

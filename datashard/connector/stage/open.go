@@ -58,21 +58,12 @@ func Write(ctx context.Context, r store.Request, f *OutputDir, tell Progress) (_
 	return fill(ctx, t, r, f, tell)
 }
 
-func write(ctx context.Context, t store.Table, r store.Request, to string, force bool, tell Progress) (*Manifest, error) {
-	f, err := NewOutputDir(to, force)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Drop()
-	return fill(ctx, t, r, f, tell)
-}
-
 // fill writes all of a directory.
 func fill(ctx context.Context, t store.Table, r store.Request, f *OutputDir, tell Progress) (*Manifest, error) {
 	if tell == nil {
 		tell = func(int64) {}
 	}
-	rows, err := Extract(ctx, t, f.Temporary, tell)
+	rows, err := Extract(ctx, t, f, tell)
 	if err != nil {
 		return nil, err
 	}
@@ -128,9 +119,18 @@ func (p Area) Ensure(ctx context.Context, r store.Request) (folder string, m *Ma
 			return folder, m, os.Chtimes(folder, now, now)
 		}
 	}
+	mode, err := p.create()
+	if err != nil {
+		return "", nil, err
+	}
 	Sweep(p.Dir)
 	folder = filepath.Join(p.Dir, key+"-"+rand.Text()[:8]) // two jobs may write the same rows at once
-	if m, err = write(ctx, t, r, folder, false, nil); err == nil {
+	f, err := NewOutputDir(folder, false, mode)
+	if err != nil {
+		return "", nil, err
+	}
+	defer f.Drop()
+	if m, err = fill(ctx, t, r, f, nil); err == nil {
 		p.trim(folder)
 	}
 	return folder, m, err

@@ -42,7 +42,7 @@ func NewRemoteOutputDir(ctx context.Context, store checkpoint.Store, url, temp s
 	if err != nil {
 		return nil, err
 	}
-	return &OutputDir{to: url, Temporary: temporary, locked: locked, store: store}, nil
+	return &OutputDir{to: url, Temporary: temporary, locked: locked, store: store, mode: 0o600}, nil
 }
 
 // newTemporary makes a directory for what is to be sent, and removes those that killed processes have

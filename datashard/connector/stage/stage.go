@@ -70,9 +70,8 @@ const progressEvery = time.Second
 // readConcurrency is how many parts are read at a time. More would only wait for the same processors.
 const readConcurrency = 4
 
-// Extract writes the parts of a table to files in dir, which must be there, and returns the
-// number of rows.
-func Extract(ctx context.Context, t store.Table, dir string, tell Progress) (rows int64, err error) {
+// Extract writes the parts of a table to a directory, and returns the number of rows.
+func Extract(ctx context.Context, t store.Table, dir *OutputDir, tell Progress) (rows int64, err error) {
 	var written atomic.Int64
 	group, ctx := panics.WithContext(ctx)
 	group.SetLimit(readConcurrency)
@@ -92,12 +91,8 @@ func Extract(ctx context.Context, t store.Table, dir string, tell Progress) (row
 	return written.Load(), nil
 }
 
-func create(dir string, part int) (*os.File, error) {
-	return os.Create(filepath.Join(dir, fmt.Sprintf("part-%05d.parquet", part)))
-}
-
-func writePart(ctx context.Context, t store.Table, part int, dir string, written *atomic.Int64) (err error) {
-	f, err := create(dir, part)
+func writePart(ctx context.Context, t store.Table, part int, dir *OutputDir, written *atomic.Int64) (err error) {
+	f, err := dir.Create(part)
 	if err != nil {
 		return err
 	}
@@ -124,12 +119,14 @@ type OutputDir struct {
 	to, Temporary string
 	locked        *os.File
 	force         bool
+	mode          fs.FileMode      // of its files
 	store         checkpoint.Store // the destination, if that is an object store
 	shared        bool             // the destination is in an Area, so it needs a usedFile
 }
 
 // NewOutputDir starts writing the directory to. If that already has staged data, force must be set to replace it.
-func NewOutputDir(to string, force bool) (*OutputDir, error) {
+// Its files get the given mode.
+func NewOutputDir(to string, force bool, mode fs.FileMode) (*OutputDir, error) {
 	to = filepath.Clean(to)
 	if info, err := os.Stat(to); err == nil && !info.IsDir() {
 		return nil, param.Errorf(param.Invalid, "%s: is a file, but the parts need a directory: give another name", to)
@@ -149,11 +146,14 @@ func NewOutputDir(to string, force bool) (*OutputDir, error) {
 	if err != nil {
 		return nil, param.Errorf(param.Invalid, "%s: cannot write to its parent directory: %w", to, err)
 	}
-	return &OutputDir{to: to, Temporary: temporary, locked: locked, force: force}, os.Chmod(temporary, 0o755)
+	return &OutputDir{to: to, Temporary: temporary, locked: locked, force: force, mode: mode}, admitReaders(temporary, mode)
 }
 
 // Create makes the file of a part.
-func (f *OutputDir) Create(part int) (*os.File, error) { return create(f.Temporary, part) }
+func (f *OutputDir) Create(part int) (*os.File, error) {
+	name := filepath.Join(f.Temporary, fmt.Sprintf("part-%05d.parquet", part))
+	return os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, f.mode)
+}
 
 // End adds the hash of the rows to the manifest, writes it, and puts the directory into its place.
 func (f *OutputDir) End(ctx context.Context, m *Manifest) (err error) {
@@ -164,7 +164,7 @@ func (f *OutputDir) End(ctx context.Context, m *Manifest) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(filepath.Join(f.Temporary, ManifestFile), append(text, '\n'), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(f.Temporary, ManifestFile), append(text, '\n'), f.mode); err != nil {
 		return err
 	}
 	if f.store != nil {

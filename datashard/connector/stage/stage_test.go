@@ -190,7 +190,7 @@ func TestStoresOfJobs(t *testing.T) {
 // TestSweep: what a killed process has left goes, and what another one writes stays.
 func TestSweep(t *testing.T) {
 	dir := t.TempDir()
-	f, err := NewOutputDir(filepath.Join(dir, "rows"), false)
+	f, err := NewOutputDir(filepath.Join(dir, "rows"), false, 0o600)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -207,4 +207,14 @@ func TestSweep(t *testing.T) {
 	if all, _ := os.ReadDir(dir); len(all) != 3 {
 		t.Errorf("%v is there", all)
 	}
+}
+
+// write writes a table to a new directory.
+func write(ctx context.Context, t store.Table, r store.Request, to string, force bool, tell Progress) (*Manifest, error) {
+	f, err := NewOutputDir(to, force, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Drop()
+	return fill(ctx, t, r, f, tell)
 }

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"parley/internal/artifact"
 	"parley/internal/param"
@@ -31,6 +32,10 @@ func (e Entry) logFile(name string) (string, error) {
 	file := filepath.Join(e.Logs, name)
 	info, err := os.Lstat(file)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && !info.Mode().IsRegular() {
+		return "", nil
+	}
+	const readable = 4
+	if errors.Is(syscall.Access(file, readable), fs.ErrPermission) { // another user's rows do not go with the model
 		return "", nil
 	}
 	return file, err

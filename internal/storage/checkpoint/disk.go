@@ -11,10 +11,16 @@ import (
 	"parley/internal/storage/diskspace"
 )
 
-type osFileSystem struct{}
+type osFileSystem struct {
+	private bool // only their owner can read new files
+}
 
-func (osFileSystem) create(name string) (writableFile, error) {
-	return os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+func (s osFileSystem) create(name string) (writableFile, error) {
+	mode := fs.FileMode(0o644)
+	if s.private {
+		mode = 0o600
+	}
+	return os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 }
 
 func (osFileSystem) rename(from, to string) error { return os.Rename(from, to) }

@@ -38,6 +38,9 @@ func parse(text string) (location, error) {
 	return location{}, param.Errorf(param.Invalid, "cannot read %s:// URLs: use http://, https://, s3://, gs://, az://, hdfs:// or webhdfs://", scheme)
 }
 
+// signed matches a query with a signature, which would otherwise be taken for a part of an object's name.
+var signed = regexp.MustCompile(`\?(.*&)?[\w-]*(?i:sig|signature|token)=`)
+
 // parseBucket reads what is after the scheme of scheme://bucket/key.
 func parseBucket(scheme, rest string) (location, error) {
 	kind := buckets[scheme]
@@ -45,6 +48,8 @@ func parseBucket(scheme, rest string) (location, error) {
 	switch {
 	case strings.Contains(bucket, "@"):
 		return location{}, param.Errorf(param.Invalid, "the %s:// URL contains a user: remove it, %s", scheme, kind.login)
+	case signed.MatchString(rest):
+		return location{}, param.Errorf(param.Invalid, "the %s:// URL contains a signature: remove it, %s", scheme, kind.login)
 	case bucket == "":
 		return location{}, param.Errorf(param.Invalid, "%s://%s: no %s given: write %s://%s/%s", scheme, rest, kind.noun, scheme, kind.example, kind.key)
 	}

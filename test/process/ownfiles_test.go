@@ -1,0 +1,69 @@
+package process
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+// TestCommandsKeepFiles: no command replaces its input, the data of its model, or a file of a model.
+func TestCommandsKeepFiles(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	p.write("cars.csv", carRows(100))
+	p.write("lake/day=1/part.csv", carRows(10))
+	p.write("index.html", "<!doctype html>\n<title>mine</title>")
+	p.write("cars.yaml", "data: {train: cars.csv, label: y}\nmodel: linear\noutput: out\n")
+	p.ok("train", "cars.yaml")
+	for _, line := range []string{
+		"data profile cars.csv --html cars.csv",
+		"data profile cars.csv --html index.html",
+		"runs out --html cars.yaml",
+		"data check cars.yaml --quarantine cars.csv",
+		"data check cars.yaml --quarantine cars.yaml",
+		"data convert --force cars.csv cars.csv",
+		"data convert --force lake lake/day=1/part.csv",
+		"predict out lake --out lake/day=1/part.csv",
+		"predict out lake --out cars.csv",
+		"model export out --to npz --out cars.csv",
+		"model export out --to safetensors --out out/model/params.safetensors",
+		"model export out --to npz --out out/report.json",
+	} {
+		args := strings.Fields(line)
+		file := args[len(args)-1]
+		before := p.read(file)
+		if o := p.run(args...); o.code != exitUsage || p.read(file) != before {
+			t.Errorf("%s: exit code %d: %s", line, o.code, o.stderr)
+		}
+	}
+}
+
+// TestCopiesOfRowsArePrivate: others can read a copy of rows only if they can read the original.
+func TestCopiesOfRowsArePrivate(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	p.write("cars.csv", carRows(100))
+	p.write("cars.yaml", "data: {train: cars.csv, label: y}\nmodel: linear\noutput: out\n")
+	p.ok("train", "cars.yaml")
+	isPrivate := func(name string) bool {
+		info, err := os.Stat(p.path(name))
+		return err == nil && info.Mode()&0o004 == 0
+	}
+	for range 2 { // the second time, each command replaces its own file
+		for _, line := range []string{
+			"data convert --force cars.csv copy.parquet",
+			"data convert --force cars.csv --parts 2 parts",
+			"data profile cars.csv --html page.html",
+			"predict out cars.csv --keep town --out kept.csv",
+		} {
+			args := strings.Fields(line)
+			p.ok(args...)
+			if got := isPrivate(args[len(args)-1]); got != isPrivate("cars.csv") {
+				t.Errorf("%s: private: %v", line, got)
+			}
+		}
+		if err := os.Chmod(p.path("cars.csv"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
