@@ -91,7 +91,7 @@ def write_lakes(work: Path) -> None:
 class State:
     """What the users of an output see."""
 
-    versions: list[tuple[int, str]]
+    versions: list[str]  # their hashes; the number of an interrupted upload is passed over
     predictions: str
     rejected: str  # the hash of the rejected model, if there is one
 
@@ -130,13 +130,18 @@ class Case:
         return self.run(("predict", "{}", str(DATA / "late-rows.csv"))).stdout
 
     def state(self) -> State:
-        versions = [(v["version"], v["model_sha256"]) for v in self.parley.versions(self.output)]
+        versions = [v["model_sha256"] for v in self.parley.versions(self.output)]
         report = self.files / "rejected/report.json"
         rejected = json.loads(report.read_text())["model_sha256"] if report.exists() else ""
         return State(versions, self.predict(), rejected)
 
     def file_names(self) -> set[str]:
-        return {str(path.relative_to(self.files)) for path in self.files.rglob("*") if path.is_file()}
+        """Returns the names of all files. Complete versions are named by their order, as in versions/#0."""
+        numbers = sorted(int(path.parent.name) for path in self.files.glob("versions/*/model.json"))
+        names = {str(path.relative_to(self.files)) for path in self.files.rglob("*") if path.is_file()}
+        for order, number in enumerate(numbers):
+            names = {name.replace(f"versions/{number}/", f"versions/#{order}/") for name in names}
+        return names
 
 
 # A Hook is called at each step of a command, with the step's number from 1 and the command's process ID. If it returns

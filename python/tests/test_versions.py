@@ -129,6 +129,14 @@ def test_estimator_with_window_and_start():
     assert first.model_.sha256 in str(second.run_.report["start_from"])
 
 
+def test_copied_version_is_the_current_one(matrix):
+    X, y = matrix
+    old, new = parley.Regressor().fit(X, y).model_, parley.Regressor().fit(X, -y).model_
+    parley.promote(old, "models")
+    new.save("models/versions/2")
+    assert parley.Model("models").sha256 == new.sha256
+
+
 def test_model_that_is_replaced_while_it_is_read(matrix, monkeypatch):
     X, y = matrix
     parley.Regressor().fit(X, y).model_.save("model")
