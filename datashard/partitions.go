@@ -61,7 +61,7 @@ func (l *Listing) findFiles(ctx context.Context) (*laketable.Root, error) {
 	var empty []string
 	known := map[string]bool{}
 	for {
-		found, err := location.Find(ctx, s.Path, selector, l.access)
+		found, err := location.Find(ctx, l.addresses.path, selector, l.access)
 		l.files = found.Files
 		l.skipped = found.Skipped
 		if err != nil || found.Table != nil {

@@ -46,6 +46,7 @@ func TestParseErrors(t *testing.T) {
 		"s3:///key":                   "no bucket given",
 		"s3://key:secret@bucket/k":    "the s3:// URL contains a user",
 		"az://key:secret@bucket/k":    "the az:// URL contains a user",
+		"az://box/k?sv=1&sig=secret":  "the az:// URL contains a signature",
 		"gs://B/k":                    `"B" is not a valid bucket`,
 		"az://a--b/k":                 `"a--b" is not a valid container`,
 		"hdfs:///k":                   "no namenode given: write hdfs://namenode:8020/path",
