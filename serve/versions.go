@@ -5,11 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
+	"log/slog"
 	"net/http"
 	"runtime"
 	"runtime/debug"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -46,9 +45,10 @@ type Loaded struct {
 // Loaded.Published.
 type version struct {
 	Loaded
-	number int
-	since  time.Time
-	calls  *sync.RWMutex // each call has a read lock; nil unless the model contains code
+	number   int
+	identity string // the model's artifact.Model.Identity
+	since    time.Time
+	calls    *sync.RWMutex // each call has a read lock; nil unless the model contains code
 
 	documents *corpus.Snapshot // nil without a corpus
 	readAt    time.Time        // when these were read
@@ -60,12 +60,14 @@ func (v *version) String() string { return strconv.Itoa(v.number) }
 // http.Header.Set would change their case.
 const (
 	sha256Header    = "Parley-Model-SHA256"
+	identityHeader  = "Parley-Model-Identity"
 	publishedHeader = "Parley-Model-Version"
 )
 
 // identify names the version in the headers of a response.
 func (v *version) identify(h http.Header) {
 	h[sha256Header] = []string{v.Stored.SHA256()}
+	h[identityHeader] = []string{v.identity}
 	if v.Published > 0 {
 		h[publishedHeader] = []string{strconv.Itoa(v.Published)}
 	}
@@ -101,8 +103,9 @@ type servedModel struct {
 type reloadingModel struct {
 	loader   Loader
 	current  atomic.Pointer[version]
-	rejected atomic.Pointer[string] // why the current files were rejected; nil if they are being served
-	stamp    string                 // of the files that were checked last; only watch uses it
+	rejected atomic.Pointer[rejection] // why the current files were rejected; nil if they are being served
+	stamp    string                    // of the files that need no further check; only the model's watcher uses it
+	seen     string                    // the last stamp that the files had, whatever came of them; likewise
 	metrics  versionMetrics
 
 	allowNewFields bool // as in Config
@@ -117,6 +120,9 @@ func (s *Server) load(ctx context.Context, e Entry) (*servedModel, error) {
 	first := m.live.current.Load()
 	if m.name = cmp.Or(e.Name, first.Job.Name); strings.Trim(m.name, ".") == "" || strings.ContainsAny(m.name, "/:?#%") {
 		return m, param.Errorf(param.Invalid, "%q is not valid in a URL path: give the model a name, as in name=%s", m.name, e.Loader)
+	}
+	if err := s.keepContract(first.Model, e.ContractFile); err != nil {
+		return m, err
 	}
 	m.metrics, m.live.metrics = s.metrics.ofModel(m.name), s.metrics.ofVersions(m.name, "live")
 	if first.Corpus != nil {
@@ -138,49 +144,19 @@ func (s *Server) load(ctx context.Context, e Entry) (*servedModel, error) {
 	return m, nil
 }
 
-// watch reloads changed models until ctx is cancelled. It loads one at a time, so at most one extra model is in
-// memory.
-func (s *Server) watch(ctx context.Context) {
-	for ticks := time.Tick(s.config.Watch); ; { // there are no ticks for 0
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticks:
-		}
-		for _, m := range s.models {
-			documents := m.live.current.Load().documents
-			s.reload(ctx, m.name, m.live)
-			if m.live.current.Load().documents != documents {
-				s.reportDocuments(m, nil)
-			}
-			s.followCorpus(ctx, m)
-			if m.shadow != nil {
-				s.reload(ctx, m.name, m.shadow)
-			}
-		}
-	}
-}
-
-// loadTimeout is the timeout of one reload, so that an unresponsive store cannot block the other models for longer.
-const loadTimeout = 15 * time.Minute
-
 // reload switches to a new version if there is one, and logs the outcome.
 func (s *Server) reload(ctx context.Context, name string, w *reloadingModel) {
-	bounded, cancel := context.WithTimeout(ctx, loadTimeout)
-	defer cancel()
-	swapped, err := w.update(bounded)
+	log := s.config.Logger.With("model", name, "from", w.loader.String())
+	var swapped bool
+	err := s.attempt(ctx, log, w.metrics.stale, func(ctx context.Context) (err error) {
+		swapped, err = w.update(ctx)
+		return err
+	})
 	v := w.current.Load()
-	switch log := s.config.Logger.With("model", name, "from", w.loader.String(), "version", v.number); {
+	switch log = log.With("version", v.number); {
 	case ctx.Err() != nil:
 	case err != nil:
-		why, unmet := err.Error(), errors.Is(err, require.ErrUnmet)
-		if unmet { // each version is evaluated once
-			w.metrics.unmet.Inc()
-		}
-		if before := w.rejected.Swap(&why); before == nil || *before != why || unmet {
-			w.metrics.refused.Inc()
-			log.Warn("rejected the new model; still serving the old one", "error", why)
-		}
+		w.reject(err, log)
 	case swapped:
 		w.metrics.version.Set(float64(v.number))
 		if v.Published > 0 {
@@ -199,6 +175,28 @@ func (s *Server) reload(ctx context.Context, name string, w *reloadingModel) {
 	}
 }
 
+// reject notes why the current files are not served, and logs it unless it is known.
+func (w *reloadingModel) reject(err error, log *slog.Logger) {
+	unmet := errors.Is(err, require.ErrUnmet)
+	if unmet { // each version is evaluated once
+		w.metrics.unmet.Inc()
+	}
+	why := &rejection{logged: err.Error(), shown: err.Error()}
+	if errors.As(err, new(predict.StartError)) {
+		why.shown = "its code does not start: the server's log has the cause"
+	}
+	if before := w.rejected.Swap(why); before == nil || *before != *why || unmet {
+		w.metrics.refused.Inc()
+		log.Warn("rejected the new model; still serving the old one", "error", why.logged)
+	}
+}
+
+// rejection says why a model's files are not served.
+type rejection struct {
+	logged string
+	shown  string // to clients, who must not see the model's code
+}
+
 // freeMemory frees unused versions. It takes two collections to clear their references in sync.Pool.
 func freeMemory() {
 	runtime.GC()
@@ -208,9 +206,16 @@ func freeMemory() {
 // notChecked is a stamp that no files have.
 const notChecked = "not checked"
 
+// hasChanged reports whether there are other files than at the last update.
+func (w *reloadingModel) hasChanged(ctx context.Context) bool {
+	stamp, err := w.loader.Stamp(ctx)
+	return err == nil && stamp != w.seen
+}
+
 // update loads the current files, unless they were checked before.
 func (w *reloadingModel) update(ctx context.Context) (swapped bool, err error) {
 	stamp, err := w.loader.Stamp(ctx)
+	w.seen = stamp
 	old := w.current.Load()
 	if err == nil && old != nil && stamp == w.stamp {
 		return false, nil
@@ -224,13 +229,16 @@ func (w *reloadingModel) update(ctx context.Context) (swapped bool, err error) {
 	}
 	loaded, err := w.loader.Load(ctx)
 	isFinal := param.KindOf(err) == param.Corrupt || errors.Is(err, require.ErrUnmet) || errors.Is(err, predict.ErrExecNotAllowed)
-	if err == nil || isFinal { // other errors may be transient
+	if isFinal { // other errors may be transient
 		w.stamp = stamp
 	}
 	if err != nil {
 		return false, err
 	}
 	swapped, err = w.replace(ctx, old, loaded)
+	if !errors.Is(err, errCorpus) { // otherwise the model may be sound, so it is tried again
+		w.stamp = stamp
+	}
 	if now := w.current.Load(); now == nil || now.Model != loaded.Model {
 		loaded.Close()
 	} else if old != nil {
@@ -239,9 +247,12 @@ func (w *reloadingModel) update(ctx context.Context) (swapped bool, err error) {
 	return swapped, err
 }
 
+// errCorpus is wrapped by the error of a new version that cannot read its corpus.
+var errCorpus = errors.New("--corpus")
+
 // replace serves a model in place of old, unless it is incompatible or the same. old is nil for the first version.
 func (w *reloadingModel) replace(ctx context.Context, old *version, loaded Loaded) (swapped bool, err error) {
-	next := &version{Loaded: loaded, number: 1, since: time.Now()}
+	next := &version{Loaded: loaded, number: 1, identity: loaded.Stored.Identity(), since: time.Now()}
 	if loaded.Output == predict.Named {
 		next.calls = new(sync.RWMutex)
 	}
@@ -254,7 +265,7 @@ func (w *reloadingModel) replace(ctx context.Context, old *version, loaded Loade
 	if err := warmUp(ctx, next.Model); err != nil {
 		return false, err
 	}
-	if old != nil && sameModel(old.Model, next.Model) {
+	if old != nil && old.identity == next.identity {
 		w.rejected.Store(nil)
 		if next.Published == old.Published {
 			return false, nil
@@ -263,8 +274,7 @@ func (w *reloadingModel) replace(ctx context.Context, old *version, loaded Loade
 		next = new(*old)
 		next.Published = loaded.Published
 	} else if err := next.readCorpus(ctx); err != nil {
-		w.stamp = notChecked // the model may be sound, so it is tried again
-		return false, fmt.Errorf("--corpus: %w", err)
+		return false, fmt.Errorf("%w: %w", errCorpus, err)
 	}
 	w.rejected.Store(nil)
 	w.current.Store(next)
@@ -288,9 +298,4 @@ func warmUp(ctx context.Context, m *predict.Model) error {
 		return param.Errorf(param.Corrupt, "%s: its prediction for an empty row is not finite: retrain it", m.Stored.Dir())
 	}
 	return nil
-}
-
-// sameModel reports whether a model is a copy of another one.
-func sameModel(a, b *predict.Model) bool {
-	return maps.Equal(a.Stored.Files, b.Stored.Files) && a.Stored.JobSHA256 == b.Stored.JobSHA256 && slices.Equal(a.Classes, b.Classes)
 }

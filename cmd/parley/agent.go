@@ -24,7 +24,7 @@ import (
 	"parley/internal/net/rpc"
 	"parley/internal/process/garbage"
 	"parley/internal/report/display"
-	"parley/internal/storage/scratch"
+	"parley/internal/storage/tempdir"
 	"parley/node"
 	"parley/node/access"
 	"parley/node/exit"
@@ -63,6 +63,7 @@ standard output:
   {"ready":true,"node":"...","bind":"...","gossip":"...","http":""}
 If it has not found any node of --join yet, a field "alone" says why. Logs go to standard error.
 
+On a loopback address, only the user who runs the agent can submit jobs and download models.
 On a non-loopback address, nodes encrypt their traffic and authenticate each other by mutual TLS.
 The first node creates the cluster's credentials (CA and tokens) in the security subdirectory of
 --data-dir, and prints the command that starts the next node on another machine. A node that finds
@@ -326,8 +327,8 @@ func announce(ctx context.Context, n *node.Node, within time.Duration) error {
 func defaultDataDir(bind string) (dir string, end func(), err error) {
 	port := bind[strings.LastIndexByte(bind, ':')+1:]
 	if port == "0" || port == "" {
-		dir, err = os.MkdirTemp(scratch.TempDir(), "parley-agent-")
-		return dir, func() { os.RemoveAll(dir) }, err
+		dir, err = tempdir.Make("", "parley-agent-")
+		return dir, func() { tempdir.Remove(dir) }, err
 	}
 	cache, err := os.UserCacheDir()
 	if err != nil {

@@ -34,7 +34,7 @@ func (w *jobRanges) applyWarmStart(m *parleyv1.Create, ranges []*ps.Range) error
 	defer end()
 	b, err := openWarmStart(dir, j, m)
 	if err != nil && dir != j.Model.Init { // dir is a temporary copy, so name the original
-		err = fmt.Errorf("copy of %s: %w", j.Model.Init, err)
+		err = fmt.Errorf("copy of %s: %w", job.Shown(j.Model.Init), err)
 	}
 	if err != nil {
 		return fmt.Errorf("model.init: %w", err)
@@ -67,8 +67,9 @@ func (a *Agent) mayRead(model string) error {
 	if policy.Read(model) != nil {
 		return a.config.Permit.Read(model) // whose error lists only --data-roots
 	}
-	for _, folder := range []string{model, filepath.Join(model, artifact.ModelDir)} {
-		// Errors are ignored: a URL has no directory, and opening the model reports what is missing.
+	// Errors are ignored: a URL has no directory, and opening the model reports what is missing.
+	dir, _ := artifact.Locate(model)
+	for _, folder := range []string{model, filepath.Join(model, artifact.ModelDir), dir} {
 		files, _ := os.ReadDir(folder)
 		for _, f := range files {
 			if f.IsDir() {

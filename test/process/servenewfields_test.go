@@ -79,6 +79,10 @@ func TestServeNewFields(t *testing.T) {
 			column, rows))
 	}
 
+	restarted := p.serve("out", "--watch", "1h", "--allow-new-fields")
+	sameText(t, want, invoke(t, restarted, 200, `[[4]]`))
+	sameText(t, want, invoke(t, restarted, 200, `[{"weight":4}]`))
+
 	publish(all+", {numeric: stops, missing: refuse}", text)
 	shows(server, "/v1/models", "cannot take a missing value")
 	publish(all, text+", offset: {column: stops}")
@@ -96,6 +100,10 @@ func TestServeNewFields(t *testing.T) {
 	if _, headers := getFrom(t, server, "/v1/models/m"); !strings.Contains(p.read("out/versions/1/report.json"),
 		`"model_sha256": "`+headers.Get("Parley-Model-SHA256")+`"`) {
 		t.Errorf("the headers %v lack the hash of version 1", headers)
+	}
+	if _, headers := getFrom(t, server, "/v1/models/m"); !strings.Contains(p.ok("model", "versions", "out", "--json"),
+		`"model_identity": "`+headers.Get("Parley-Model-Identity")+`"`) {
+		t.Errorf("the headers %v lack the identity of a version", headers)
 	}
 
 	shadowed := p.serve("out", "--shadow", "out/versions/2", "--allow-new-fields")
