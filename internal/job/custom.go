@@ -105,8 +105,8 @@ const (
 // servers merely store the results (docs/adr/0069-steps-on-the-worker.md).
 func (j *Job) StepsOnWorker() bool { return j.Model.Torch != "" && j.Run.Workers == 1 }
 
-// Consistency returns the run.consistency that applies. With StepsOnWorker, no parameter is ever stale.
-func (j *Job) Consistency() string {
+// ConsistencyOf returns the run.consistency that applies to a job. With StepsOnWorker, no parameter is ever stale.
+func ConsistencyOf(j *Job) string {
 	if j.StepsOnWorker() {
 		return "bsp"
 	}

@@ -117,7 +117,7 @@ func specsOf(m *parleyv1.Create) ([]ps.Spec, error) {
 	for _, r := range m.GetRanges() {
 		spec := ps.Spec{ID: param.RangeID(r.GetRange()), Span: param.Span{Lo: param.Key(r.GetLo()), Hi: param.Key(r.GetHi())}, Width: int(r.GetWidth()),
 			Workers: j.Run.Workers, Penalized: param.Key(m.GetPenalized()), Penalty: penalty, PerTally: param.Round(m.GetPerTally()),
-			Dense: r.GetDense(), Wide: m.GetWide(), Initial: initial, Mode: modes[j.Consistency()], Staleness: param.Round(j.Run.Staleness)}
+			Dense: r.GetDense(), Wide: m.GetWide(), Initial: initial, Mode: modes[job.ConsistencyOf(j)], Staleness: param.Round(j.Run.Staleness)}
 		spec.Relays = j.Method().Relays
 		if !spec.Dense {
 			spec.Admission = ps.AdmissionPolicy{MinCount: uint32(j.Model.MinCount), TTL: param.Round(j.Model.TTL)}
