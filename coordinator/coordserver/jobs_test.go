@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"slices"
 	"strings"
@@ -12,10 +13,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
 	"parley/coordinator"
 	"parley/internal/artifact"
+	"parley/internal/net/pki"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -313,6 +316,39 @@ func TestKeepEvents(t *testing.T) {
 		}
 		s.cancel()
 		a.cancel()
+	})
+}
+
+// firstReply is a stream of Watch that ends after one message.
+type firstReply struct {
+	grpc.ServerStream
+	ctx   context.Context
+	reply *parleyv1.WatchReply
+}
+
+func (s *firstReply) Context() context.Context { return s.ctx }
+
+func (s *firstReply) Send(reply *parleyv1.WatchReply) error {
+	s.reply = reply
+	return io.EOF
+}
+
+func TestReadTokenGetsNoRows(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		id := w.submit()
+		w.server.mu.Lock()
+		w.server.jobs.byID[param.JobID(id)].appendEvents([]coordinator.Event{{Kind: "quarantine", Rows: []plan.BadRow{{Excerpt: "salary"}}}})
+		w.server.mu.Unlock()
+		for _, role := range []string{string(pki.Read), string(pki.Submit), string(pki.Admin)} {
+			stream := &firstReply{ctx: pki.With(t.Context(), &pki.Caller{Name: "ann", Roles: []string{role}})}
+			if err := w.server.Watch(&parleyv1.WatchRequest{Job: id}, stream); !errors.Is(err, io.EOF) {
+				t.Fatal(err)
+			}
+			events := string(slices.Concat(stream.reply.GetEvents()...))
+			if !strings.Contains(events, "quarantine") || strings.Contains(events, "salary") == (role == string(pki.Read)) {
+				t.Errorf("the role %s gets %s", role, events)
+			}
+		}
 	})
 }
 

@@ -21,6 +21,8 @@ import (
 	"parley/coordinator/report"
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
+	"parley/internal/net/pki"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/process/clock"
@@ -74,6 +76,9 @@ func (s *Server) Watch(r *parleyv1.WatchRequest, stream grpc.ServerStreamingServ
 			return err
 		}
 		sent += len(reply.GetEvents())
+		if !mayReadRows(pki.CallerOf(stream.Context())) {
+			reply.Events = buffer.Map(reply.GetEvents(), artifact.WithoutRows)
+		}
 		if err := stream.Send(reply); err != nil || reply.GetOutcome() != nil {
 			return err
 		}
@@ -90,6 +95,12 @@ func (s *Server) Watch(r *parleyv1.WatchRequest, stream grpc.ServerStreamingServ
 			return context.Cause(stream.Context())
 		}
 	}
+}
+
+// mayReadRows reports whether a caller gets the rows that jobs have set aside. Those do who could read the data with a
+// job of their own. by is nil in a cluster without authentication.
+func mayReadRows(by *pki.Caller) bool {
+	return by == nil || by.Node || by.May(string(pki.Admin), string(pki.Submit))
 }
 
 // statusEvents is the number of recent events in a job's status: enough to show what has just happened, while Watch has

@@ -2,6 +2,7 @@ package artifact
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/process/panics"
 )
 
 // EventKind says what happened.
@@ -185,3 +187,13 @@ func (l *EventLog) quarantine(rows []plan.BadRow) error {
 
 // Close closes the file.
 func (l *EventLog) Close() error { return l.file.Close() }
+
+// WithoutRows returns a line of events without its quarantined rows, which are private and may take many megabytes.
+func WithoutRows(line []byte) []byte {
+	var e Event
+	if !bytes.Contains(line, []byte(`"rows":[`)) || json.Unmarshal(line, &e) != nil {
+		return line
+	}
+	e.Rows = nil
+	return panics.Must(json.Marshal(e))
+}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -15,9 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"parley/internal/artifact"
 	"parley/internal/param"
-	"parley/internal/process/panics"
 )
 
 const (
@@ -163,14 +160,4 @@ func (s *eventStream) begin(ctx context.Context) {
 	s.control.SetReadDeadline(time.Time{}) // a writer that does not support deadlines has none to lift
 	s.w.Header().Set("Content-Type", "text/event-stream")
 	s.w.WriteHeader(http.StatusOK)
-}
-
-// withoutRows returns an event without its list of quarantined rows, which may take many megabytes.
-func withoutRows(line json.RawMessage) json.RawMessage {
-	var e artifact.Event
-	if !bytes.Contains(line, []byte(`"rows":[`)) || json.Unmarshal(line, &e) != nil {
-		return line
-	}
-	e.Rows = nil
-	return panics.Must(json.Marshal(e))
 }

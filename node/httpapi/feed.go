@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"sync"
 
+	"parley/internal/artifact"
 	"parley/internal/net/pki"
 	"parley/internal/param"
 	"parley/internal/process/panics"
@@ -97,7 +98,7 @@ func (s *eventFeed) publish(u JobUpdate) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, e := range u.Events {
-		s.events = append(s.events, fmt.Appendf(nil, "id: %d\nevent: event\ndata: %s\n\n", len(s.events)+1, withoutRows(e)))
+		s.events = append(s.events, fmt.Appendf(nil, "id: %d\nevent: event\ndata: %s\n\n", len(s.events)+1, artifact.WithoutRows(e)))
 	}
 	if u.Status != nil {
 		s.status = message("status", u.Status)
