@@ -254,7 +254,7 @@ func (o *CustomOptions) checkDevice(c *checker) {
 // steps checks run.steps.
 func (c *checker) steps(j *Job) {
 	if j.Run.Steps > 0 && !j.StepsOnWorker() {
-		c.idle("run.steps", "does nothing unless the model is a PyTorch module with run.workers 1, since every other "+
-			"round has one step; remove it")
+		c.idle("run.steps", "does nothing unless the model is a PyTorch module with run.workers 1, since the rounds "+
+			"of other jobs have one step; remove it")
 	}
 }

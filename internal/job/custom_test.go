@@ -21,7 +21,7 @@ func TestKeysOfACustomModel(t *testing.T) {
 		"data.min_count=2":              "does nothing without model.tables",
 		"optimizer.table_rate=0.1":      "does nothing without model.tables",
 		"optimizer.kind=lbfgs":          "optimizer.kind",
-		"model.device=gpu":              "model.device",
+		"model.device=gpu":              "did you mean cuda?",
 		"model.precision=tf32":          "does nothing on a CPU",
 		"run.steps=16":                  "does nothing unless the model is a PyTorch module with run.workers 1",
 		"run.batch=1":                   "must be at least 2",

@@ -137,6 +137,7 @@ var foreignValues = map[string]string{
 	"binary": "logistic", "binary:logistic": "logistic", "multiclass": "softmax", "multi:softprob": "softmax", "multi:softmax": "softmax",
 	"count:poisson": "poisson", "reg:gamma": "gamma", "reg:tweedie": "tweedie", "reg:quantileerror": "quantile", "binarylogloss": "logloss",
 	"rank:ndcg": "lambdarank", "rank:pairwise": "lambdarank", "lambdamart": "lambdarank", "ndcg": "ndcg_at_10",
+	"gpu": "cuda",
 }
 
 // foreignKeysFor returns the rows that have a name, first those of the tools that are like the kind.

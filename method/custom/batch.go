@@ -117,12 +117,12 @@ func (b *modelBatch) request(e *usermodel.Encoding, task modelprocess.Task, seed
 	return r
 }
 
-// withMissingNumbers returns the names of the inputs that have NaN in the batch.
-func (b *modelBatch) withMissingNumbers() (names []string) {
-	for _, in := range b.inputs {
+// withMissingNumbers returns the inputs that have NaN in the batch.
+func (b *modelBatch) withMissingNumbers(e *usermodel.Encoding) (inputs []usermodel.Input) {
+	for i, in := range b.inputs {
 		if slices.ContainsFunc(in.Floats, func(x float32) bool { return x != x }) {
-			names = append(names, in.Name)
+			inputs = append(inputs, e.Inputs[i])
 		}
 	}
-	return names
+	return inputs
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -175,13 +176,18 @@ func notFinite(module *usermodel.Module, b *modelBatch, result *modelprocess.Res
 	if linalg.FiniteScalar(result.Loss) {
 		what = "the model gives NaN or Inf for " + firstNotFinite(module, result)
 	}
-	return diverged(what, b.withMissingNumbers())
+	return diverged(what, b.withMissingNumbers(module.Encoding))
 }
 
-// diverged returns the error for NaN or Inf, with advice. names has the inputs of the batch that have missing numbers.
-func diverged(what string, names []string) error {
+// diverged returns the error for NaN or Inf, with advice. missing has the inputs of the batch that have missing numbers.
+func diverged(what string, missing []usermodel.Input) error {
 	advice := "lower optimizer.rate, scale the inputs, or guard the model's logarithms and divisions"
-	if names != nil {
+	// A label must not be filled like a feature: that would standardize it, and with it the predictions.
+	if i := slices.IndexFunc(missing, func(in usermodel.Input) bool { return in.LossOnly }); i >= 0 {
+		advice = fmt.Sprintf("the batch has missing numbers in %s, which arrive as NaN: mask them in the loss, or leave these "+
+			"rows out with the filter where: %[1]s is not null", missing[i].Name)
+	} else if missing != nil {
+		names := buffer.Map(missing, func(in usermodel.Input) string { return in.Name })
 		advice = fmt.Sprintf("the batch has missing numbers in %s, which arrive as NaN: handle them in the model, or have them "+
 			"filled with data.features: [{numeric: %s}]", strings.Join(names, ", "), names[0])
 	}

@@ -77,8 +77,8 @@ type step struct {
 	rows int
 	// tableRows is modelBatch.tableRows, until Offsets replaces these rows by their positions among the round's.
 	tableRows [][]uint32
-	// missing names the inputs that have NaN, for the advice of an error.
-	missing []string
+	// missing has the inputs that have NaN, for the advice of an error.
+	missing []usermodel.Input
 }
 
 // modelBatches is a pool of *modelBatch, which a step needs only while it is prepared.
@@ -100,7 +100,7 @@ func (r *stepRound) Prepare(i int, block *batch.Block) {
 	s.Number = int64(r.first) + int64(i)
 	s.Schedule = r.model.schedule.At(s.Number)
 	s.tableRows = buffer.Map(b.tableRows, slices.Clone)
-	s.missing = b.withMissingNumbers()
+	s.missing = b.withMissingNumbers(e)
 	s.Floats = make([]float32, 0, b.rows*e.Elements(usermodel.Float))
 	s.Integers = make([]int64, 0, b.rows*e.Elements(usermodel.Integer))
 	s.IDs = make([]int32, 0, b.rows*e.Elements(usermodel.ID))

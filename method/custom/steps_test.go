@@ -3,6 +3,7 @@ package custom
 import (
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"parley/internal/job"
@@ -66,5 +67,17 @@ func checkStep(t *testing.T, keys *keyMap, s *step, values [][]int64, pulled map
 		if rows[own[0]] != table.Lo || !slices.IsSorted(own) || len(slices.Compact(slices.Clone(own))) != len(own) {
 			t.Fatalf("%s has the positions %v of %d", table.Name, positions, len(rows))
 		}
+	}
+}
+
+// Filling a column standardizes it, so that is no advice for a label.
+func TestAdviceOnMissingNumbers(t *testing.T) {
+	age, rating := usermodel.Input{Name: "age"}, usermodel.Input{Name: "rating", LossOnly: true}
+	if text := diverged("NaN", []usermodel.Input{age}).Error(); !strings.Contains(text, "{numeric: age}") {
+		t.Errorf("for a feature: %s", text)
+	}
+	text := diverged("NaN", []usermodel.Input{age, rating}).Error()
+	if !strings.Contains(text, "where: rating is not null") || strings.Contains(text, "numeric") {
+		t.Errorf("for a label: %s", text)
 	}
 }

@@ -107,7 +107,10 @@ def hint_for(error: BaseException) -> str:
             "or convert it with .float()."
         )
     if "between 0 and 1" in text:
-        return "missing numbers arrive as NaN. List the column in data.features as numeric to have it filled."
+        return (
+            "missing numbers arrive as NaN. List a feature in data.features as numeric to have it filled, "
+            "and leave out rows without a label with the filter where: LABEL is not null."
+        )
     return ""
 
 
