@@ -157,9 +157,7 @@ func (t *trainingWorkflow) save(sums map[plan.Set]*metric.Summary) {
 		t.model.trainers = buffer.Map(t.units.list[:t.job.Run.Workers], func(u *workUnit) string { return u.address })
 	}
 	t.emit(buffer.Map(t.model.threshold.Decisions, settingEvent)...)
-	// comparedSet is the test data or the holdout in a job with run.publish, and otherwise "". It is also "" in a
-	// second fit, which keeps the comparison of the first.
-	if t.comparedSet() != "" {
+	if t.compares() {
 		t.askToCompare()
 		return
 	}
@@ -175,8 +173,6 @@ func (t *trainingWorkflow) endFit() {
 	t.refitSkipped = refits && t.budget.skipsRefit(0)
 	switch {
 	case !refits || t.refitSkipped:
-		// This logs whether the model meets the requirements of run.publish, if the job has that.
-		t.announceVerdict()
 		t.model.save(t.stopping.epochs())
 	case chooses: // the second fit needs the number of epochs, which only the assembled model tells
 		// With measureOnly the model is assembled for its statistics, but not written.

@@ -15,12 +15,15 @@ package coordinator
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/drift"
 	"parley/internal/diagnostics/require"
+	"parley/internal/diagnostics/selfcheck"
+	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -67,18 +70,11 @@ func checkDrift(train *plan.Manifest, column string) error {
 	return nil
 }
 
-// comparedSet returns the rows on which the model of this fit is compared with the current version, or "" if it is not.
-// The second fit of data.refit has no such rows, and keeps the comparison of the first.
-func (t *trainingWorkflow) comparedSet() plan.Set {
-	switch {
-	case !t.job.Publishes() || t.firstFit != nil:
-		return ""
-	case t.data.test != nil:
-		return plan.SetTest
-	case t.data.plan.HeldOut > 0:
-		return plan.SetHoldout
-	}
-	return ""
+// compares reports whether a trainer has anything to do for the gate: rows to measure the model of this fit on, or a
+// current version to check the new rows against. The second fit of data.refit keeps the comparison of the first.
+func (t *trainingWorkflow) compares() bool {
+	hasRows := t.data.test != nil || t.data.plan.HeldOut > 0
+	return t.job.Publishes() && t.firstFit == nil && (hasRows || t.job.Current() != nil)
 }
 
 // askToCompare has a trainer assemble the model, and measure it beside the current version. A trainer has the job's
@@ -107,34 +103,8 @@ func (m *Machine) repeatSaveOrder() {
 // second fit of data.refit.
 func (t *trainingWorkflow) compared(c *artifact.Comparison) {
 	t.model.comparing = false
-	// Incomparable is empty if the current version could be measured on these rows.
-	if c.Set == plan.SetHoldout && c.Incomparable == "" {
-		t.decideOverlapByTime(c)
-	}
 	t.model.comparison = c
 	t.endFit()
-}
-
-// decideOverlapByTime settles whether the current version was trained on a holdout, if both jobs are split by the same
-// time. That is better evidence than the trainer's, which can take rows that recur every week for the same ones. Folds
-// describes this job's data.split, and TrainedUntil is the latest time in the current version's training rows. If the
-// holdout is not later, the comparison favors that version, and gets a warning.
-func (t *trainingWorkflow) decideOverlapByTime(c *artifact.Comparison) {
-	current := t.job.Current()
-	folds := t.data.train.Folds
-	if current == nil || folds == nil || !folds.ByTime() || folds.Column != current.TimeColumn {
-		return
-	}
-	isLater, ok := folds.HoldsOutAfter(current.TrainedUntil)
-	if !ok { // the column has changed its type
-		return
-	}
-	c.Warnings = slices.DeleteFunc(c.Warnings, func(w param.Warning) bool {
-		return w.Code == artifact.ComparedOnTrainingRows
-	})
-	if !isLater {
-		c.Warnings = append(c.Warnings, artifact.WarnOfTrainingRows(fmt.Sprint("version ", c.Against)))
-	}
 }
 
 // comparesAlike reports whether the comparison of a stored first fit still holds for this job. It does not if another
@@ -146,8 +116,9 @@ func (t *trainingWorkflow) comparesAlike(first *FirstFit) bool {
 	return first.Comparison != nil && first.Comparison.IsAgainst(t.job.Current())
 }
 
-// publication returns the verdict on the model of a batch job, or nil if the job does not publish.
-func (t *trainingWorkflow) publication() *artifact.Publication {
+// publication returns the verdict on the model of a batch job, or nil if the job does not publish. warnings are all
+// that the job has about its model.
+func (t *trainingWorkflow) publication(checked *selfcheck.Result, warnings []param.Warning) *artifact.Publication {
 	if !t.job.Publishes() {
 		return nil
 	}
@@ -160,24 +131,80 @@ func (t *trainingWorkflow) publication() *artifact.Publication {
 	if t.firstFit != nil {
 		p.Comparison = t.firstFit.Comparison
 	}
+	if c := p.Comparison; c != nil {
+		standing, isKnown := selfcheck.StandingOn(checked, c.Set)
+		if isKnown {
+			p.Gain = &standing.Gain
+		}
+		if current := t.job.Current(); current != nil {
+			p.Faults = slices.Concat(constantFaults(current, c, standing, warnings), inputFaults(current, c))
+		}
+	}
 	// Judge checks the requirements against the comparison, and records in p whether the model is rejected.
 	p.Judge(t.job.Run.Publish.Requirements())
 	return p
 }
 
-// announceVerdict logs whether the model that is about to be saved meets the requirements.
+// constantFaults returns the fault of a model that is worse than a constant, unless the current version is no better. A
+// weak model falls behind a constant on hard days, and so does its predecessor. A version that was far ahead of a constant
+// on its own rows counts as better in any case, since broken labels make both models look bad.
+func constantFaults(current *job.CurrentVersion, c *artifact.Comparison, s selfcheck.Standing,
+	warnings []param.Warning) []string {
+	at := slices.IndexFunc(warnings, func(w param.Warning) bool { return w.Code == selfcheck.WorseThanNull })
+	if at < 0 && hasCollapsed(current, c, s) {
+		return []string{fmt.Sprintf("unlike with version %d, the %s %s is %.4g, no better than the %.4g of a constant",
+			current.Version, c.Set, s.Metric, s.Model, s.Null)}
+	}
+	if at < 0 || !current.BeatsConstant && !currentIsAhead(c, s) {
+		return nil
+	}
+	finding, _, _ := strings.Cut(warnings[at].Message, ": ") // the advice follows
+	return []string{fmt.Sprintf("unlike with version %d, %s", current.Version, finding)}
+}
+
+// hasCollapsed reports whether a model is as good as a constant, on enough rows to show a gain like that of the current
+// version. Validation shrinks a model to a constant when some days contradict the others.
+func hasCollapsed(current *job.CurrentVersion, c *artifact.Comparison, s selfcheck.Standing) bool {
+	const (
+		noGain = 0.01
+		// A gain is about three standard errors once its product with the rows is this large.
+		visibleGain = 30
+	)
+	isVisible := current.BeatsConstant && current.Gain*c.Measures["rows"] >= visibleGain
+	return isVisible && s.Null > 0 && s.Model >= (1-noGain)*s.Null
+}
+
+// currentIsAhead reports whether the current version beats both the model and the constant on the rows of a comparison.
+// Two weak models often lie just on either side of the constant, so one of the two leads must be clear.
+func currentIsAhead(c *artifact.Comparison, s selfcheck.Standing) bool {
+	const overConstant, overModel = 0.03, 0.1 // shares of the constant's loss
+	name := "difference." + s.Metric
+	difference, isMeasured := c.Measures[name]
+	lead := s.Null - (s.Model - difference)
+	isClear := lead >= overConstant*s.Null || difference >= overModel*s.Null
+	return isMeasured && c.Measures[name+".low"] > 0 && lead >= 0 && isClear
+}
+
+// inputFaults returns a fault for each input that has changed, unless the current version was published with that change.
+func inputFaults(current *job.CurrentVersion, c *artifact.Comparison) (faults []string) {
+	const mostListed = 5
+	for _, name := range slices.Sorted(maps.Keys(c.ChangedInputs)) {
+		if !slices.Contains(current.ChangedInputs, name) && len(faults) < mostListed {
+			faults = append(faults, fmt.Sprintf("the column %s looks broken or has another unit: %s",
+				table.Quote(name), c.ChangedInputs[name]))
+		}
+	}
+	return faults
+}
+
+// announceVerdict logs whether the model of a batch job, which has just been saved, may be published.
 func (t *trainingWorkflow) announceVerdict() {
-	p := t.publication()
-	if p == nil {
+	if !t.job.Publishes() {
 		return
 	}
-	// Skipped has the requirements that need a current version.
+	p := t.result().Publication
 	if len(p.Skipped) > 0 {
-		t.emit(Event{
-			Kind: "publish",
-			Message: "there is no version to compare with yet, so this is not required of the " +
-				"first: " + strings.Join(p.Skipped, ", "),
-		})
+		t.emit(Event{Kind: "publish", Message: p.WhySkipped() + ", so this is not required: " + strings.Join(p.Skipped, ", ")})
 	}
 	if p.Rejected() {
 		t.emit(Event{Kind: "publish", Code: artifact.CodeRejected, Message: "the model is rejected: " + p.Refusal})

@@ -2,9 +2,11 @@ package coordinator
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"parley/internal/artifact"
+	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -120,30 +122,51 @@ func TestDriftOfUnknownColumnFailsBeforeTraining(t *testing.T) {
 	}
 }
 
-// TestOverlapByTime: the times decide whether the current version has seen the holdout, whatever the trainer has found.
-func TestOverlapByTime(t *testing.T) {
+// TestWorseThanAConstant: the model has a log loss 0.05 above that of a constant.
+func TestWorseThanAConstant(t *testing.T) {
+	standing := selfcheck.Standing{Metric: "logloss", Null: 0.6, Model: 0.65}
+	found := []param.Warning{{Code: selfcheck.WorseThanNull}}
 	for _, c := range []struct {
-		column, trainedUntil string
-		found, want          bool
+		name            string
+		wasGood         bool
+		difference, low float64
+		rejected        bool
 	}{
-		{"at", "4", true, false},
-		{"at", "5", false, true},
-		{"at", "6", true, true},
-		{"other", "4", true, true},
-		{"at", "2026-03-04T00:00:00Z", true, true},
+		{"a weak model on a hard day", false, 0.01, 0.005, false},
+		{"the current version beats the constant", false, 0.08, 0.03, true},
+		{"it is hardly better than the constant", false, 0.055, 0.03, false},
+		{"it does so by chance", false, 0.08, -0.01, false},
+		{"broken labels make a good version look worse still", true, -1, -1.1, true},
 	} {
-		current := &job.CurrentVersion{TimeColumn: c.column, TrainedUntil: c.trainedUntil}
-		f := publishing(t, "a")
-		f.done()
-		f.job.Publishing.Current = current
-		f.data.train.Folds = &plan.Folds{SplitSummary: plan.SplitSummary{By: "time", Column: "at", HoldoutFrom: "5"}}
-		comparison := new(artifact.Comparison)
-		if c.found {
-			comparison.Warnings = append(comparison.Warnings, artifact.WarnOfTrainingRows("version 1"))
+		current := &job.CurrentVersion{BeatsConstant: c.wasGood}
+		measures := artifact.MetricValues{"difference.logloss": c.difference, "difference.logloss.low": c.low}
+		comparison := &artifact.Comparison{Measures: measures}
+		if got := constantFaults(current, comparison, standing, found); (got != nil) != c.rejected {
+			t.Errorf("%s: %v", c.name, got)
 		}
-		f.flow.(*trainingWorkflow).decideOverlapByTime(comparison)
-		if comparison.IsOnTrainingRows() != c.want || len(comparison.Warnings) > 1 {
-			t.Errorf("%+v: the warnings are %v", c, comparison.Warnings)
+		if got := constantFaults(current, comparison, standing, nil); got != nil {
+			t.Errorf("%s, without the finding: %v", c.name, got)
 		}
+	}
+}
+
+func TestNoBetterThanAConstant(t *testing.T) {
+	current := &job.CurrentVersion{BeatsConstant: true, Gain: 0.3}
+	for rows, rejected := range map[float64]bool{50: false, 500: true} {
+		comparison := &artifact.Comparison{Measures: artifact.MetricValues{"rows": rows}}
+		if got := constantFaults(current, comparison, selfcheck.Standing{Null: 0.6, Model: 0.6}, nil); (got != nil) != rejected {
+			t.Errorf("%v rows: %v", rows, got)
+		}
+	}
+}
+
+// TestPromotedChangeOfUnit: a version that was published with a changed column has accepted that change, and no other.
+func TestPromotedChangeOfUnit(t *testing.T) {
+	promoted := &artifact.Report{Publication: &artifact.Publication{
+		Comparison: &artifact.Comparison{ChangedInputs: map[string]string{"km": "meters"}},
+	}}
+	next := &artifact.Comparison{ChangedInputs: map[string]string{"km": "meters", "kg": "grams"}}
+	if got := inputFaults(promoted.AsCurrent(2), next); len(got) != 1 || !strings.HasSuffix(got[0], "grams") {
+		t.Errorf("the faults are %q", got)
 	}
 }

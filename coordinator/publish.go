@@ -14,6 +14,7 @@ package coordinator
 // learned.Total.Rows does not. Otherwise the two are equal.
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -181,8 +182,8 @@ func (p *publisher) begin() {
 	}
 }
 
-// checkRequirements decides whether the model is published. A job that has reached its end publishes even a model that
-// fails, unless run.publish.always is false, which is what GatesLastModel reports.
+// checkRequirements decides whether the model is published. With run.publish.always, a job that has reached its end
+// publishes even a model that fails.
 func (p *publisher) checkRequirements(scores *metric.Summary) {
 	s := p.run
 	// A job that runs until it is stopped (run.until: forever) has no final report for its warnings, so it logs them.
@@ -196,6 +197,7 @@ func (p *publisher) checkRequirements(scores *metric.Summary) {
 	// Lineage is the time of the last start from scratch or rollback, and so identifies this line of models.
 	p.candidate = artifact.StreamVersion{Began: s.Lineage, Rows: s.rows(), Metrics: metricsOf(scores)}
 	err := p.job.Run.Publish.Requirements().Check(p.candidate.Metrics)
+	err = cmp.Or(err, p.checkConstant())
 	// Weights that a rollback has restored pass too if there is neither a new row nor test data to judge them by.
 	if err == nil || s.learned.Total.Rows == 0 && p.test == nil {
 		p.checkAdaptation()
@@ -204,7 +206,7 @@ func (p *publisher) checkRequirements(scores *metric.Summary) {
 	p.refusal = err.Error()
 	// The exception for the last model does not hold if a user has asked the job to stop (stopReason), or if it is
 	// ending with an error (failure).
-	if p.final && p.checkpoints.stopReason == "" && s.failure == nil && !p.job.Run.Publish.GatesLastModel() {
+	if p.final && p.checkpoints.stopReason == "" && s.failure == nil && p.job.Run.Publish.OverrulesGate() {
 		return
 	}
 	p.withhold = true

@@ -105,20 +105,24 @@ func TestRefitResumes(t *testing.T) {
 	resume("data.fold=1").failed("belong to a different plan")
 }
 
-// TestRefitIsCompared: a second fit that is far worse than the first gets a warning, also under another coordinator.
+// TestRefitIsCompared: a second fit that is far worse than the first fails the job, also under another coordinator.
 func TestRefitIsCompared(t *testing.T) {
-	for loss, want := range map[float64]bool{1: false, 30: true} {
+	for loss, isWorse := range map[float64]bool{1: false, 30: true} {
 		f := refitting(t)
 		f.scoreOf = func(param.Version) float64 { return 1 }
 		f.endFirstFit()
 		f.scoreOf = func(param.Version) float64 { return loss }
 		f.to(Training)
 		f.restarted(func(param.NodeID) bool { return true })
-		f.done()
-		warnings := f.Result().Warnings
-		if slices.ContainsFunc(warnings, func(w param.Warning) bool { return w.Code == "refit_worse" }) != want {
-			t.Errorf("with the loss %v: %v", loss, warnings)
+		if !isWorse {
+			f.done()
+			continue
 		}
+		f.run(Training)
+		f.settle()
+		f.finish()
+		f.settle()
+		f.failed("data.refit=false")
 	}
 }
 

@@ -181,7 +181,7 @@ func (t *trainingWorkflow) result() Result {
 	}
 	// Relevant drops the warning not_converged of trees whose loss is already next to 0.
 	r.Warnings = selfcheck.Relevant(checked, r.Warnings)
-	r.Publication = t.publication()
+	r.Publication = t.publication(checked, r.Warnings)
 	if r.Publication != nil && r.Publication.Comparison != nil {
 		r.Warnings = append(r.Warnings, r.Publication.Comparison.Warnings...)
 	}

@@ -193,7 +193,14 @@ func (s SaveModelResponse) apply(m *Machine, from *member) {
 		m.flow.handle(from, s)
 	default:
 		m.model.saved = s
+		t, trains := m.flow.(*trainingWorkflow)
+		if trains && !t.acceptModel() {
+			return
+		}
 		m.emit(Event{Kind: "saved", Node: from.Node, ModelSHA256: s.SHA256, Message: "model " + s.SHA256})
+		if trains {
+			t.announceVerdict()
+		}
 		// If the job has checkpoints, one server marks them as those of a finished job.
 		var marker param.NodeID
 		if m.checkpoints.offReason == "" {

@@ -18,8 +18,25 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/require"
+	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/job"
 )
+
+// checkConstant returns an error if the candidate is worse than a constant, while the newest version was not.
+func (p *publisher) checkConstant() error {
+	last := p.newest()
+	for _, w := range selfcheck.OfStream(p.data.plan, p.run.learned.recent(), p.test, "") {
+		if w.Code != selfcheck.WorseThanNull {
+			continue
+		}
+		p.candidate.WorseThanNull = true
+		if last.Version > 0 && !last.WorseThanNull {
+			finding, _, _ := strings.Cut(w.Message, ": ") // the advice follows
+			return fmt.Errorf("unlike with version %d, %s", last.Version, finding)
+		}
+	}
+	return nil
+}
 
 // checkAdaptation flags the candidate as Adapted if it meets run.publish.require only because it was trained on rows on
 // which the published model failed. Such rows may be corrupt. Later models stay flagged for as long as an unflagged

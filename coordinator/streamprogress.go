@@ -84,6 +84,8 @@ type streamProgress struct {
 	Rest streamjob.Scored
 	// Windows are the latest closed ones, oldest first, and at most keptWindows of them.
 	Windows []artifact.StreamWindow
+	// BadExcess is as badExcessAfter returns it for the last step.
+	BadExcess int64 `json:",omitempty"`
 	// Values summarizes the recent values of the columns that have had outliers.
 	Values outlier.History `json:",omitempty"`
 	// HeadTerms is Total.Terms at the end of the stream's head: its first rows, to which the features were fitted.
@@ -111,6 +113,7 @@ const (
 // add counts a finished step. step.order.Last says that it is the last one of its segment.
 func (p *streamProgress) add(step *streamStep, d *driftCounter) error {
 	p.Round = step.until
+	p.BadExcess = p.badExcessAfter(step)
 	p.Shards += step.order.Shards
 	p.Entry = &step.order.Entry
 	p.Begun += step.rows

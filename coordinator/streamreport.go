@@ -172,9 +172,8 @@ func (s *streamWorkflow) warnings() (all []param.Warning) {
 	}
 	// The last model has failed the requirements, and is published all the same.
 	if s.publish.refusal != "" && !s.publish.withhold {
-		all = append(all, param.Warningf("requirement_not_met", "the model is published because the job has reached "+
-			"its end, but it fails run.publish.require: %s. Set run.publish.always to false to reject such a model",
-			s.publish.refusal))
+		all = append(all, param.Warningf("requirement_not_met", "the model is published only because of "+
+			"run.publish.always: %s", s.publish.refusal))
 	}
 	return all
 }
@@ -202,16 +201,6 @@ func (s *streamRun) outgrownHead(test *metric.Summary) (all []param.Warning) {
 		all = append(all, param.Warningf("stream_event_metadata", "the model uses these columns of Debezium's "+
 			"change events, which are not of the new row, and can leak the label: %s: ignore them in data.features, "+
 			"and train with --force", strings.Join(names, ", ")))
-	}
-	if names := at.Total.Changed.Encoded; len(names) > 0 {
-		all = append(all, param.Warningf("stream_encoded_decimals", "these columns look like Debezium's decimals in "+
-			"base64, and are not learned as numbers: %s: set decimal.handling.mode=double in the connector, "+
-			"and train with --force on the new messages; if they are no numbers, set data.read={%s: category}",
-			strings.Join(names, ", "), names[0]))
-	}
-	if names := at.Total.Changed.Lacking; len(names) > 0 {
-		all = append(all, param.Warningf("stream_missing_columns", "some files of the stream lack these columns of "+
-			"the model, so their values count as missing: %s", strings.Join(names, ", ")))
 	}
 	if names := at.Total.Changed.Clipped; len(names) > 0 {
 		all = append(all, param.Warningf("stream_clipped_columns", "these columns did not vary in the head of the "+

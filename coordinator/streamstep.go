@@ -14,8 +14,8 @@ package coordinator
 // shortening it by their number drops them.
 
 import (
+	"cmp"
 	"fmt"
-	"math"
 
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -138,10 +138,10 @@ func (s *streamWorkflow) beginRounds(step *streamStep) bool {
 		step.sum.Changed = step.sum.Changed.With(e.Changed)
 	}
 	s.reportStep(step, bad)
-	if s.learned.Total.Bad+step.sum.Bad > s.maxBadRows() {
+	if err := cmp.Or(s.checkColumns(step), s.checkBadRows(step, bad)); err != nil {
 		// The step is given up and the pending segments are dropped, so that the job saves what it has learned and then
-		// fails.
-		s.failure = s.tooManyBadRows(s.learned.Total.Bad+step.sum.Bad, bad)
+		// fails. The next job reads these rows again.
+		s.failure = err
 		s.step = nil
 		s.Log = s.Log[:len(s.Log)-len(s.pending())]
 		s.units.reset()
@@ -200,26 +200,6 @@ func (s *streamWorkflow) reportStep(step *streamStep, bad []plan.BadRow) {
 	}
 	// All such events but the job's first are Routine, which keeps them out of the recent events in the status.
 	s.emit(Event{Kind: "quarantine", Set: plan.SetTrain, Rows: bad, Message: text, Routine: s.Examples > len(bad)})
-}
-
-// maxBadRows returns data.quality.max_bad_rows, or no limit if that is unset. An unset key looks like an explicit 0, so
-// 0 counts as unset if the job has data.quality for another reason: ranges, labels or class weights.
-func (s *streamWorkflow) maxBadRows() int64 {
-	q := s.job.Data.Quality
-	if q == nil || q.MaxBadRows == 0 && (len(q.Range)+len(q.Labels) > 0 || s.job.Model.ClassWeight != "") {
-		return math.MaxInt64
-	}
-	return q.MaxBadRows
-}
-
-// tooManyBadRows returns the error of a job that has met n bad rows in all. bad has examples.
-func (s *streamWorkflow) tooManyBadRows(n int64, bad []plan.BadRow) error {
-	example := ""
-	if len(bad) > 0 {
-		example = ", such as " + describeBadRow(bad[0])
-	}
-	return param.Errorf(param.Invalid, "data.train: %d rows are bad%s, but data.quality.max_bad_rows is %d: "+
-		"raise or remove it, and run the job again to continue", n, example, s.job.Data.Quality.MaxBadRows)
 }
 
 // describeBadRow says where a bad row is, and what is wrong with it.

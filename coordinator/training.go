@@ -257,7 +257,8 @@ func (t *trainingWorkflow) prepare(train, test *plan.Manifest, like *plan.Plan) 
 		t.planner.logSettings()
 	}
 	// The requirements are those of run.publish. The job fails unless they name something that will be measured.
-	if t.checkRequirements() {
+	mayContinue := t.checkpoints.resume && !t.job.Publishes() // then the search for checkpoints decides
+	if t.checkRequirements() && (mayContinue || t.checkStart()) {
 		t.emit(t.openSearch(nil)...)
 		// For a job with a search, openSearch has done this already.
 		if t.trials.initialPlan == nil { // initialPlan is the plan that a search starts from
@@ -366,6 +367,8 @@ func (t *trainingWorkflow) chooseCheckpoints(p ProbeStorageResponse) {
 	case len(p.Damaged) > 0:
 		t.fail(fmt.Errorf("%w in %s: all are corrupt; use parley train to start from scratch",
 			ErrNoCheckpoint, t.job.Run.Checkpoint.To))
+		return
+	case !t.checkStart():
 		return
 	default:
 		b.resumedFrom = 0

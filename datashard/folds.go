@@ -163,15 +163,26 @@ func (l *Loader) readFolds(ctx context.Context, s plan.Shard) ([]uint8, error) {
 	return folds, err
 }
 
-// Holdout finds the held-out rows of the dataset that a trainer is training on. fraction and fold are data.holdout and
+// readKeys returns the sort key of each row of a shard.
+func (l *Loader) readKeys(ctx context.Context, s plan.Shard) ([]uint64, error) {
+	all := make([]uint64, 0, s.Rows)
+	keys := datastats.NewSplitKeys(&l.source.Spec, l.manifest.Folds)
+	err := l.eachKeys(ctx, []plan.Shard{s}, keys, func(*rowParser, int64) { all = append(all, keys.Keys...) })
+	return all, err
+}
+
+// Holdout finds the held-out rows of a dataset that a trainer is training on. fraction and fold are data.holdout and
 // data.fold. Under data.split it reads the split's columns of the shards that may have such rows.
-func (sc *Scanner) Holdout(ctx context.Context, fraction float64, fold int) (*holdout.Set, error) {
+func (l *Loader) Holdout(ctx context.Context, fraction float64, fold int) (*holdout.Set, error) {
+	return holdout.Find(ctx, l.manifest, fraction, fold, l.readKeys)
+}
+
+// Training returns the loader with the manifest that training uses, which is the newest one.
+func (sc *Scanner) Training() (*Loader, error) {
 	sc.mu.Lock()
-	// The newest loader has the manifest that training uses.
-	l := sc.last
-	sc.mu.Unlock()
-	if l == nil {
+	defer sc.mu.Unlock()
+	if sc.last == nil {
 		return nil, param.Errorf(param.Retryable, "%s: is not open on this trainer", sc.source.Path)
 	}
-	return holdout.Find(ctx, l.manifest, fraction, fold, l.readFolds)
+	return sc.last, nil
 }

@@ -100,7 +100,7 @@ func TestStreamContinues(t *testing.T) {
 	fails(l.job(), "has no rows")
 	for i, rows := range []int{600, 0, 300, 100} {
 		l.write(rows)
-		r, _ := c.report(l.job("run.publish={keep: 2, require: auc>0.999}"), nil)
+		r, _ := c.report(l.job("run.publish={keep: 2, require: auc>0.999, always: true}"), nil)
 		if s := r.Stream; s.NewRows != int64(rows) || r.Rows != []int64{600, 600, 900, 1000}[i] || s.Version != max(1, i) || r.Warnings[len(r.Warnings)-1].Code != "requirement_not_met" {
 			t.Errorf("run %d: %d rows, warnings %v, %+v", i, r.Rows, r.Warnings, s)
 		}
@@ -122,6 +122,58 @@ func TestStreamContinues(t *testing.T) {
 	fails(l.job(), "has published versions, but")
 }
 
+// TestStreamStopsBeforeBrokenRows: a job fails at rows that are mostly bad or lack a column, and reads them once they are
+// repaired.
+func TestStreamStopsBeforeBrokenRows(t *testing.T) {
+	c := startCluster(t, rpc.NewInProcess(), "coordinator,ps,trainer")
+	rows := func(header, row string) []byte {
+		text := []byte(header + "\n")
+		for i := range 200 {
+			text = fmt.Appendf(text, row+"\n", i%7, i%2)
+		}
+		return text
+	}
+	good := rows("x,z,y", "%d,%[2]d,%[2]d")
+	for want, broken := range map[string][]byte{
+		"over a quarter of the latest rows are bad": rows("x,z,y", "%d km,%[2]d,%[2]d"),
+		"lack these columns of the model: z":        rows("x,y", "%d,%d"),
+	} {
+		l := newClickLog(t)
+		j := l.job("data.train.format=csv")
+		put := func(name string, text []byte) {
+			if err := os.WriteFile(filepath.Join(l.dir, name), text, 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+		put("1.csv", good)
+		c.report(j, nil)
+		put("2.csv", broken)
+		if o, _ := c.follow(j, nil); !strings.Contains(o.GetFault().GetMessage(), want) {
+			t.Errorf("got %q, want %q", o.GetFault().GetMessage(), want)
+		}
+		put("2.csv", good)
+		if r, _ := c.report(j, nil); r.Rows != 400 || r.QuarantinedRows != 0 {
+			t.Errorf("after the repair: %d rows, and %d bad ones", r.Rows, r.QuarantinedRows)
+		}
+	}
+}
+
+// TestStreamWorseThanAConstant: without any requirement, such a model does not replace a better version.
+func TestStreamWorseThanAConstant(t *testing.T) {
+	c := startCluster(t, rpc.NewInProcess(), "coordinator,ps,trainer")
+	trusted := newClickLog(t)
+	trusted.write(500)
+	l := newClickLog(t)
+	j := l.job("data.test=" + filepath.Join(trusted.dir, "0000.jsonl"))
+	l.write(600)
+	c.report(j, nil)
+	l.slope = -4
+	l.write(4000)
+	if r, _ := c.report(j, nil); !r.Publication.Rejected() || r.Stream.Version != 1 {
+		t.Errorf("version %d is current, and the verdict is %+v", r.Stream.Version, r.Publication)
+	}
+}
+
 // TestStreamOutgrowsHead continues a job with rows that its head has not prepared it for. It must learn them, or warn.
 func TestStreamOutgrowsHead(t *testing.T) {
 	skipIfShort(t)
@@ -137,7 +189,6 @@ func TestStreamOutgrowsHead(t *testing.T) {
 		{"empty", "x,z,y", "%d,,%d", nil, false, "stream_empty_columns"},
 		{"absent", "x,y", "%d,%d", nil, false, "stream_new_columns"},
 		{"declared", "x,y", "%d,%d", []string{"data.read.z=number"}, true, ""},
-		{"removed", "x,w,z,y", "%d,1,7,%d", nil, true, "stream_missing_columns"},
 		{"other unit", "x,z,y", "%d,-%[2]de-3,%[2]d", nil, false, "worse_than_null"},
 		{"constant label", "x,z,y", "%d,%d000,0", []string{"model.kind=linear"}, false, "stream_label_scale"},
 		{"new terms", "x,z,y", "word%d,%[2]d,%[2]d", []string{"data.hash=null", "data.text={field: x, max_terms: 9}"}, false, "stream_unknown_terms"},

@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"parley/datashard"
+	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
@@ -68,6 +71,7 @@ func (r *run) draftJob(ctx context.Context, given *job.Job, overrides []string, 
 		return nil, err
 	}
 	s.Continue(in.columns)
+	s.KeepPositive(r.earlierPositive(ctx, given))
 	report("choosing the features", 0)
 	j, err := r.firstValid(ctx, s, survey.Task(draft.Task), given, overrides)
 	stop()
@@ -90,6 +94,27 @@ func (r *run) draftJob(ctx context.Context, given *job.Job, overrides []string, 
 	}
 	j.draft = nil // the garbage collector would scan its sample again and again in training
 	return j, nil
+}
+
+// earlierPositive returns the positive class of the model that a job replaces, or else of its model.start_from. It is ""
+// if there is no such binary classifier.
+func (r *run) earlierPositive(ctx context.Context, given *job.Job) string {
+	for _, name := range []string{given.Output, given.Model.StartFrom} {
+		path, err := job.AtHome(name)
+		if err != nil || path == "" {
+			continue
+		}
+		if !strings.Contains(path, "://") {
+			if _, err := os.Stat(path); err != nil { // opening a store may create its directory
+				continue
+			}
+		}
+		var report artifact.Report
+		if r.readJSON(ctx, path, artifact.ReportFile, &report) == nil && report.PositiveClass != "" {
+			return report.PositiveClass
+		}
+	}
+	return ""
 }
 
 // firstValid returns the first draft that accepts the overrides, since one such as model.l1 applies only to some

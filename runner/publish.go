@@ -164,14 +164,9 @@ func (s *submission) withVerdict(result *Result) (*Result, error) {
 	if result.Current > 0 {
 		stays = fmt.Sprintf("version %d stays the current one", result.Current)
 	}
-	doubt := ""
-	if p.MayBeUnfair() {
-		doubt = " That comparison is unfair, since the current version was trained on its rows. " +
-			"That happens if only the job has changed, with late data, and with new rows that have wrong times."
-	}
 	output := shortOutput(s.job)
-	return result, exit.With(exit.Unmet, fmt.Errorf("the model is rejected, and %s: %w.%s To publish it anyway, run parley "+
-		"model promote %s %s", stays, p.Err(), doubt, access.Quoted(artifact.RejectedPath(output)), access.Quoted(output)))
+	return result, exit.With(exit.Unmet, fmt.Errorf("the model is rejected, and %s: %w. To publish it anyway, run parley "+
+		"model promote %s %s", stays, p.Err(), access.Quoted(artifact.RejectedPath(output)), access.Quoted(output)))
 }
 
 func shortOutput(j *job.Job) string { return access.ShortPath(job.Shown(j.Output)) }

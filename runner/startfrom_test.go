@@ -100,26 +100,42 @@ func TestStartFromReachesTheOptimumOfAJobFromScratch(t *testing.T) {
 
 func TestStartFromSearchesAgainInTime(t *testing.T) {
 	f := newDaily(t, "kind: logistic")
+	f.write("job.yaml", strings.Replace(read("job.yaml"), "rows.csv", "lake", 1))
+	add := func(day string, first, end int) {
+		f.must(os.MkdirAll("lake/dt="+day, 0o755))
+		f.write("lake/dt="+day+"/rows.csv", visits(first, end))
+	}
+	add("2026-03-01", 0, 3000)
 	first := f.train(ofJob())
-	f.write("rows.csv", visits(0, 4500))
+	add("2026-03-02", 3000, 3300)
 	next := f.train(ofJob().forced())
 	f.equal("the runs", next.Report.StartFrom.Searched.Runs, 1)
-	if got, want := next.Trained.Model.L2, first.Trained.Model.L2/1.5; math.Abs(got-want) > 1e-9*want {
+	if got, want := next.Trained.Model.L2, first.Trained.Model.L2/1.1; math.Abs(got-want) > 1e-9*want {
 		t.Errorf("model.l2 is %v, want %v", got, want)
 	}
 	f.equal("an explicit key", f.train(ofJob("model.l2=0.5").into("other")).Trained.Model.L2, 0.5)
 
-	// The rows count from the last search, and not from yesterday.
-	f.write("rows.csv", visits(0, 6000))
-	doubled := f.train(ofJob().into("doubled"))
-	f.decides(doubled, "the last search had 3000 rows")
-	f.equal("a search that sees the earlier weights", doubled.Report.StartFrom.Parameters, false)
+	// The rows and the time count from the last search, and not from yesterday.
+	for i, c := range []struct {
+		day  string
+		end  int
+		want string
+	}{
+		{"2026-03-03", 6000, "the last search had 3000 rows"},
+		{"2026-03-03", 3600, "17% of the rows are in files that the last search has not read"},
+		{"2026-03-29", 3310, "four weeks ago"},
+	} {
+		add(c.day, 3300, c.end)
+		later := f.train(ofJob().into(fmt.Sprint("later", i)))
+		f.decides(later, c.want)
+		f.equal("a search that sees the earlier weights", later.Report.StartFrom.Parameters, false)
+		f.must(os.RemoveAll("lake/dt=" + c.day))
+	}
 
-	f.write("rows.csv", visits(0, 4500))
 	f.write("out/report.json", strings.Replace(read("out/report.json"), `"runs": 1`, `"runs": 29`, 1))
 	f.equal("the last run", f.train(ofJob().forced()).Report.StartFrom.Searched.Runs, 30)
 	f.decides(f.train(ofJob().forced()), "30 runs have used")
-	f.equal("the rows of the new search", f.train(ofJob().forced()).Report.StartFrom.Searched.Rows, int64(4500))
+	f.equal("the rows of the new search", f.train(ofJob().forced()).Report.StartFrom.Searched.Rows, int64(3300))
 
 	f.must(os.Remove("out/report.json"))
 	f.decides(f.train(ofJob().forced()), "report.json is missing")
@@ -319,18 +335,23 @@ func TestWarmStartWithAPenaltyKeepsTheEarlierModel(t *testing.T) {
 		{"model.l1=1e-4", false},
 		{"model.l2=1e-4 model.gam=true", false},
 		{"model.l2=1e-4 optimizer.kind=newton", true},
+		{"model.l2=1e-4 run.tolerance=1e-6", true},
 	} {
 		keys := append(strings.Fields(c.keys), common...)
 		f.write("rows.csv", visits(0, 3000))
 		before := f.train(ofJob(keys...).forced()).Report.Metrics.Test["logloss"]
 		f.write("rows.csv", visits(3000, 3150))
-		update := f.train(ofJob(append(keys, "model.init=out")...).into(fmt.Sprint("update", i))).Report
-		after := update.Metrics.Test["logloss"]
-		if after > before+0.05 != c.forgets || warns(update, "init_forgotten") != c.forgets {
-			t.Errorf("%s: the loss goes from %v to %v, with the warnings %v", c.keys, before, after, update.Warnings)
+		request := ofJob(append(keys, "model.init=out")...).into(fmt.Sprint("update", i))
+		if c.forgets {
+			f.refuses(request, "would forget the earlier model")
+			f.refuses(request.resuming(), "would forget the earlier model")
+		} else if after := f.train(request).Report.Metrics.Test["logloss"]; after > before+0.05 {
+			t.Errorf("%s: the loss goes from %v to %v", c.keys, before, after)
 		}
 	}
 	f.write("rows.csv", visits(300, 3300))
 	overlapping := f.train(ofJob(append(common, "model.init=out")...).into("overlapping")).Report
 	f.equal("a warning of repeated rows", warns(overlapping, "repeated_rows"), true)
+	f.write("rows.csv", visits(300, 1300)) // so few rows for each weight that a linear model fits its own ones better
+	f.refuses(ofJob("model.start_from=null", "model.init=out", "data.holdout=0.2").into("held"), "many of the held-out rows")
 }

@@ -118,8 +118,17 @@ func printVerdict(out io.Writer, result *runner.Result) {
 	if w := result.Report.Window; w != nil {
 		display.Fprintf(out, "window   %v\n", w)
 	}
-	if c := p.Comparison; c != nil && c.Against > 0 && c.Incomparable == "" {
+	switch c := p.Comparison; {
+	case c == nil || c.Against == 0 || c.Set == "" || c.Incomparable != "":
+	case c.Recorded:
+		display.Fprintf(out, "against  version %d, as measured before it has learned the %s rows\n", c.Against, c.Set)
+	case c.UnseenRows > 0:
+		display.Fprintf(out, "against  version %d, on the %d %s rows that are new to it\n", c.Against, c.UnseenRows, c.Set)
+	default:
 		display.Fprintf(out, "against  version %d, on %.0f %s rows\n", c.Against, c.Measures["rows"], c.Set)
+	}
+	for _, fault := range p.Faults {
+		display.Fprintf(out, "FAILED   %s\n", fault)
 	}
 	for _, r := range p.Requirements {
 		verdict := "passed"
@@ -129,7 +138,7 @@ func printVerdict(out io.Writer, result *runner.Result) {
 		display.Fprintf(out, "%s   %s\n", verdict, r)
 	}
 	for _, requirement := range p.Skipped {
-		display.Fprintf(out, "skipped  %s (there was no version to compare with)\n", requirement)
+		display.Fprintf(out, "skipped  %s (%s)\n", requirement, p.WhySkipped())
 	}
 	if p.PromotedFrom != "" {
 		display.Fprintln(out, "promoted by hand, whatever the requirements say")

@@ -20,27 +20,38 @@ type Set struct {
 	fraction float64        // data.holdout
 	fold     int            // data.fold
 	held     [][]uint64     // under data.split, a bit for each row of each shard; nil for a shard without held-out rows
+	keys     [][]uint64     // by time, the sort keys of each shard's held-out rows, in their order; otherwise nil
+
+	keep func(row int64) bool // the condition of Where, or nil
 }
 
 // Find finds the held-out rows of a dataset. fraction and fold are data.holdout and data.fold. Under data.split it
-// calls readFolds concurrently, which returns the fold of each row of a shard.
+// calls readKeys concurrently, which returns the sort key of each row of a shard.
 func Find(ctx context.Context, m *plan.Manifest, fraction float64, fold int,
-	readFolds func(context.Context, plan.Shard) ([]uint8, error)) (*Set, error) {
+	readKeys func(context.Context, plan.Shard) ([]uint64, error)) (*Set, error) {
 	h := &Set{EndFile: len(m.Files), manifest: m, fraction: fraction, fold: fold}
 	if m.Folds == nil {
 		return h, nil
 	}
 	shards := m.ShardsWithHoldout()
 	h.held = make([][]uint64, len(m.Shards))
+	if m.Folds.ByTime() {
+		h.keys = make([][]uint64, len(m.Shards))
+	}
 	err := parallel.Try(ctx, len(shards), func(ctx context.Context, i int) error {
-		folds, err := readFolds(ctx, shards[i])
-		bits := make([]uint64, (len(folds)+63)/64)
-		for row, fold := range folds {
-			if fold == plan.FoldHeldOut {
-				bits[row/64] |= 1 << (row % 64)
+		s := shards[i]
+		keys, err := readKeys(ctx, s)
+		bits := make([]uint64, (len(keys)+63)/64)
+		for row, key := range keys {
+			if m.Folds.Of(key, s.FirstRow+int64(row)) != plan.FoldHeldOut {
+				continue
+			}
+			bits[row/64] |= 1 << (row % 64)
+			if h.keys != nil {
+				h.keys[s.ID] = append(h.keys[s.ID], key)
 			}
 		}
-		h.held[shards[i].ID] = bits
+		h.held[s.ID] = bits
 		return err
 	})
 	if err == nil {
@@ -55,6 +66,14 @@ func (h *Set) InAllFiles() *Set {
 	whole.FirstRow = 0
 	whole.FirstFile, whole.EndFile = 0, len(h.manifest.Files)
 	return &whole
+}
+
+// Where returns the held-out rows that also meet a condition. h must not be a result of Where itself.
+func (h *Set) Where(keep func(row int64) bool) *Set {
+	some := *h
+	some.keep = keep
+	some.narrow()
+	return &some
 }
 
 // Rows counts the rows that Has accepts.
@@ -74,7 +93,11 @@ func (h *Set) narrow() {
 		h.FirstRow += files[h.FirstFile].Rows
 		h.FirstFile++
 	}
-	for end := h.manifest.Rows; h.FirstFile < h.EndFile-1; h.EndFile-- {
+	end := h.FirstRow
+	for _, f := range files[h.FirstFile:h.EndFile] {
+		end += f.Rows
+	}
+	for ; h.FirstFile < h.EndFile-1; h.EndFile-- {
 		rows := files[h.EndFile-1].Rows
 		if end -= rows; h.hasAny(end, rows) {
 			return
@@ -109,7 +132,7 @@ func (h *Set) Has(row int64) bool {
 	default:
 		held = plan.HeldOut(row, h.fraction, h.fold)
 	}
-	return held && !m.IsBad(row)
+	return held && !m.IsBad(row) && (h.keep == nil || h.keep(row))
 }
 
 // Weight returns how much of the weight of a row that Has accepts is held out. That is all of it, unless it is a count.

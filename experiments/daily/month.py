@@ -33,7 +33,13 @@ from sklearn.metrics import roc_auc_score
 
 WINDOW = 14
 HOLDOUT = 0.05  # of the window; the smallest day is 0.06 of it
-REQUIRE = "auc>=0.55, difference.logloss.low<=0"
+REQUIRE = "auc>=0.45, signal>=5, lost_fit<=0.1, difference.logloss.low<=0.1"
+FEATURES: list[dict[str, Any]] = [
+    {"time": "departure", "parts": ["hour", "weekday"]},
+    {"numeric": "distance"},
+    {"category": "origin"},
+    {"category": "destination"},
+]
 MOST_AUC_DIFFERENCE = 0.003
 REQUESTS_PER_SECOND = 20
 NO_VERSION = (0, "")
@@ -120,9 +126,6 @@ class Run:
     current: tuple[int, str]  # the number and hash of the current version afterwards, or NO_VERSION
     auc: float  # of this run's model, on the next day
     current_auc: float | None  # of the current version, on the next day
-
-    def failed_requirements(self) -> list[str]:
-        return [r["metric"] for r in self.report["publication"]["requirements"] if not r["passed"]]
 
     def warnings(self) -> list[str]:
         return [warning["code"] for warning in self.report.get("warnings") or []]
@@ -230,17 +233,11 @@ class Month:
         self.output = f"{self.url}/delay"
 
     def write_job(self, model: dict[str, Any], require: str) -> None:
-        features = [
-            {"time": "departure", "parts": ["hour", "weekday"]},
-            {"numeric": "distance"},
-            {"category": "origin"},
-            {"category": "destination"},
-        ]
         job = {
             "data": {
                 "train": {"path": f"{self.url}/lake/", "last_partitions": WINDOW},
                 "label": "late",
-                "features": features,
+                "features": FEATURES,
                 "holdout": HOLDOUT,
                 "split": {"time": "departure"},
                 "refit": True,
@@ -309,11 +306,10 @@ def print_days(warm: Month, scratch: Month) -> None:
 def print_cost_of_gate(month: Month) -> None:
     good = [run for run in month.runs if not run.step.incident]
     rejected = [run for run in good if run.is_rejected]
-    by_floor = sum("auc" in run.failed_requirements() for run in rejected)
     served = statistics.mean(run.current_auc for run in good if run.current_auc is not None)
     own = statistics.mean(run.auc for run in good if run.current_auc is not None)
     print(
-        f"{month.setup.name}: {len(rejected)} of {len(good)} good days are rejected, {by_floor} of them by the floor. "
+        f"{month.setup.name}: {len(rejected)} of {len(good)} good days are rejected. "
         f"The mean AUC on the next day is {served:.4f} for the current version, and {own:.4f} without a gate."
     )
 

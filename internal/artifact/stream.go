@@ -60,6 +60,8 @@ type StreamVersion struct {
 	Metrics MetricValues `json:"metrics,omitempty"`
 	// Adapted says that it passed run.publish.require only after adapting to rows that failed it.
 	Adapted bool `json:"adapted,omitempty"`
+	// WorseThanNull says that a constant prediction did better on the rows of Metrics.
+	WorseThanNull bool `json:"worse_than_null,omitempty"`
 	// RollbackOf is the version that it is a copy of, or 0.
 	RollbackOf int `json:"rollback_of,omitempty"`
 }

@@ -21,7 +21,7 @@ type Publish struct {
 	Require string `json:"require,omitempty" jsonschema:"minLength=1" jsonschema_description:"Requirements that a model must meet to be published, such as auc>=0.7; separate several with commas. A batch job can also compare with the current version, as in difference.logloss.low<=0."`
 	Keep    int    `json:"keep" jsonschema:"minimum=1,maximum=1000,default=5" jsonschema_description:"Number of published versions to keep."`
 	// Always is nil if the key is not given, so that the jobs of earlier releases keep their text.
-	Always *bool `json:"always,omitempty" jsonschema_description:"Whether a stream with until: now publishes its last model even if that fails the requirements; true by default. With false it is rejected, and the command exits with 4."`
+	Always *bool `json:"always,omitempty" jsonschema_description:"Whether a stream with until: now publishes its last model even if that fails the requirements. By default it is rejected, and the command exits with 4."`
 }
 
 // Interval returns the time between the publications of a stream. The job must be valid.
@@ -36,8 +36,8 @@ func (p *Publish) Requirements() require.List {
 	return list
 }
 
-// GatesLastModel reports whether the requirements also apply to the model with which a stream ends.
-func (p *Publish) GatesLastModel() bool { return p.Always != nil && !*p.Always }
+// OverrulesGate reports whether the model with which a stream ends is published even if it fails.
+func (p *Publish) OverrulesGate() bool { return p.Always != nil && *p.Always }
 
 // Publishes reports whether the job is a batch job whose model becomes a version of its output.
 func (j *Job) Publishes() bool { return j.Run.Publish != nil && !j.IsStream() }
@@ -63,6 +63,15 @@ type CurrentVersion struct {
 	// trained on, as in plan.SplitSummary. Both are empty if its job had no such split.
 	TimeColumn   string `json:"time_column,omitempty"`
 	TrainedUntil string `json:"trained_until,omitempty"`
+	// Measures are those that its own job has recorded on the rows of Set, before it has learned them.
+	Set      string             `json:"set,omitempty"`
+	Measures map[string]float64 `json:"measures,omitempty"`
+	// BeatsConstant says that its own job has found it far better than a constant, or without a measure of that, no worse.
+	BeatsConstant bool `json:"beats_constant,omitempty"`
+	// Gain is that measure, as in artifact.Publication, or 0.
+	Gain float64 `json:"gain,omitempty"`
+	// ChangedInputs are the columns with whose change it was published, so that this change is intended.
+	ChangedInputs []string `json:"changed_inputs,omitempty"`
 }
 
 // OtherCode returns the error of a comparison that would run the version's code, for which it lacks consent.
@@ -136,7 +145,7 @@ func (c *checker) publish(j *Job) {
 		c.publishInterval(p.Every)
 	case p.Every != newWithDefaults[Publish]().Every:
 		c.idle("run.publish.every", "is only for streams, since a batch job publishes once; set run.until, or remove it")
-	case p.Always != nil && *p.Always:
+	case p.OverrulesGate():
 		c.idle("run.publish.always", "is only for streams, since a batch job always obeys its requirements; remove it")
 	}
 	if p.Require == "" {
@@ -193,6 +202,8 @@ func (j *Job) checkMeasure(name string) error {
 	case j.IsStream():
 	case name == "rows" || name == "bad_rows":
 		return nil
+	case (name == require.Signal || name == require.LostFit) && j.MeasuresSignal():
+		return nil
 	case isDrift && !j.Model.About().Supervised():
 		return fmt.Errorf("drift is not measured for the model %s, so it has no %s; remove it", j.Model.Kind, printable(name))
 	case isDrift:
@@ -215,6 +226,13 @@ func (j *Job) checkMeasure(name string) error {
 		}
 	}
 	return fmt.Errorf("the model %s has no metric %s; use %s", j.Model.Kind, printable(name), orList(metrics))
+}
+
+// MeasuresSignal reports whether the gate of a batch job has require.Signal and require.LostFit. They need a label and a
+// prediction for each row.
+func (j *Job) MeasuresSignal() bool {
+	k := j.Model.About()
+	return k.Supervised() && !k.Recommends && !k.RunsCode && !j.Model.RowLoss().Ranks
 }
 
 // EvaluatedMetrics returns the metrics that parley evaluate gives for the job's model. TestPublishEveryKind in

@@ -45,6 +45,10 @@ type Searched struct {
 	Rows int64 `json:"rows"`
 	// Runs counts the jobs that have taken these settings since then, including the present one.
 	Runs int `json:"runs"`
+	// Files are the fingerprints of the files that the search has trained on, with spaces between them. Partition is the
+	// last value of its window, if it had one.
+	Files     string `json:"files,omitempty"`
+	Partition string `json:"partition,omitempty"`
 
 	L2     float64 `json:"l2,omitempty"`     // model.l2 for Rows rows
 	Epochs int     `json:"epochs,omitempty"` // the trees of gbdt, or the epochs of a network
@@ -74,6 +78,18 @@ func (s *StartingPoint) SHA256() string {
 		return ""
 	}
 	return s.ModelSHA256
+}
+
+// WithoutPaths returns a copy without what depends on the names of the data's files and directories. s may be nil.
+func (s *StartingPoint) WithoutPaths() *StartingPoint {
+	if s == nil || s.Searched == nil {
+		return s
+	}
+	without := *s
+	without.Searched = new(*s.Searched)
+	without.Searched.Files = ""
+	without.Searched.Partition = ""
+	return &without
 }
 
 // Use returns where the job may read the model at model.start_from, or "" if s is nil.

@@ -5,8 +5,11 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"strings"
+	"time"
 
 	"parley/internal/job"
+	"parley/internal/storage/partition"
 )
 
 // This file decides what a job takes from the model at model.start_from (docs/adr/0065-start-from.md). The decisions
@@ -15,6 +18,14 @@ import (
 // MaxReuses is the number of runs after which settings are searched again, since the data may change slowly although
 // its size does not.
 const MaxReuses = 30
+
+// Settings suit the rows that they were searched on. They are searched again once maxNewShare of the rows are others,
+// which lets a window of a week reuse them for a day. They are also after maxSearchAge, since a single month of a new
+// season can change the best ones, however long the window is.
+const (
+	maxNewShare  = 0.15
+	maxSearchAge = 28 * 24 * time.Hour
+)
 
 // NamesHash returns a short hash of a set of names, or "" if it is empty.
 func NamesHash(names []string) string {
@@ -88,8 +99,32 @@ func (r Reuse) WhySearch() string {
 		return fmt.Sprintf("%d runs have used the last search", MaxReuses)
 	case rows >= 2*s.Rows || 2*rows <= s.Rows:
 		return fmt.Sprintf("the last search had %d rows, and this job has %d", s.Rows, rows)
+	case r.train.Window != nil && partition.Elapsed(s.Partition, r.train.Window.Last) >= maxSearchAge:
+		return fmt.Sprintf("the last search has ended with %s=%s, four weeks ago or more", r.train.Window.Key, s.Partition)
+	case s.Files != "" && r.newShare(s) > maxNewShare: // a stored job may have no Files
+		return fmt.Sprintf("%.0f%% of the rows are in files that the last search has not read", 100*r.newShare(s))
 	}
 	return ""
+}
+
+// newShare returns the share of the rows that are in other files than those of a search. A file that has been rewritten
+// may have any rows. The search lists only files that it has trained on, and of very many only the last ones.
+func (r Reuse) newShare(s *job.Searched) float64 {
+	files := r.train.Files[max(0, len(r.train.Files)-MostTrainedFiles):]
+	known := strings.Fields(s.Files)
+	slices.Sort(known)
+	end := r.train.Rows
+	var all, others int64
+	for _, f := range slices.Backward(files) {
+		if r.job.Data.Refits() || r.job.Refitted != nil || r.train.surelyTrains(end-f.Rows, end) {
+			all += f.Rows
+			if _, isKnown := slices.BinarySearch(known, f.Fingerprint()); !isKnown {
+				others += f.Rows
+			}
+		}
+		end -= f.Rows
+	}
+	return float64(others) / float64(max(1, all))
 }
 
 // Searched returns the settings that the job takes in place of searching for them, or nil.

@@ -44,14 +44,9 @@ func (w *jobRunner) measureCandidate(ctx context.Context, m *parleyv1.Save) (*ar
 	if err != nil {
 		return nil, err
 	}
-	gate := evaluate.Gate{Files: w.data.dataset(j.Data.Test != nil)}
-	if gate.Files == nil {
-		return nil, param.Errorf(param.Retryable, "the data is not open on this trainer")
-	}
-	if j.Data.Test == nil {
-		if gate.Holdout, err = gate.Files.Holdout(ctx, j.Data.Holdout, j.Data.Fold); err != nil {
-			return nil, err
-		}
+	gate, err := w.newGate(ctx, j)
+	if err != nil {
+		return nil, err
 	}
 	if err := os.MkdirAll(w.stagedDir(), 0o755); err != nil {
 		return nil, err
@@ -79,7 +74,6 @@ func (w *jobRunner) measureCandidate(ctx context.Context, m *parleyv1.Save) (*ar
 		}
 		defer end()
 		defer gate.Current.Close()
-		gate.Version = current.Version
 	}
 	if err := w.allowGateCode(j, gate); err != nil {
 		return nil, err
@@ -87,10 +81,34 @@ func (w *jobRunner) measureCandidate(ctx context.Context, m *parleyv1.Save) (*ar
 	return gate.Compare(ctx)
 }
 
+// newGate returns a gate with the rows of a job, but without its models.
+func (w *jobRunner) newGate(ctx context.Context, j *job.Job) (evaluate.Gate, error) {
+	gate := evaluate.Gate{Version: j.Current(), Train: w.data.dataset(false)}
+	if j.Data.Test != nil {
+		gate.Test = w.data.dataset(true)
+	}
+	if gate.Train == nil || j.Data.Test != nil && gate.Test == nil {
+		return gate, param.Errorf(param.Retryable, "the data is not open on this trainer")
+	}
+	rows, err := gate.Train.Training()
+	if err != nil {
+		return gate, err
+	}
+	gate.Manifest = rows.Manifest()
+	if j.Data.Test != nil || j.Data.Holdout == 0 {
+		return gate, nil
+	}
+	held, err := rows.Holdout(ctx, j.Data.Holdout, j.Data.Fold)
+	if err == nil && held.Rows() > 0 {
+		gate.Holdout = held
+	}
+	return gate, err
+}
+
 // allowGateCode lets the models of a gate run their code, if they have any. The current version needs the user's consent
 // unless it has the code of the job. Beside a candidate without code it is not compared, and so not run.
 func (w *jobRunner) allowGateCode(j *job.Job, gate evaluate.Gate) error {
-	if gate.Candidate.Output != predict.Named {
+	if gate.Candidate.Output != predict.Named || gate.Test == nil && gate.Holdout == nil {
 		return nil
 	}
 	if err := w.allowCode(gate.Candidate); err != nil {

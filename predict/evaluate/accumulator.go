@@ -20,7 +20,7 @@ type Accumulator struct {
 	All      Partition   // one group, named ""
 	Other    Partition   // the same for the model that it is compared with
 	Segments []Partition // one for each column of Options.By; see segmentKey
-	// Folds divide the rows at random, for the model and for the other one.
+	// Folds divide the rows at random or by time, for the model and for the other one.
 	Folds         [2]Partition
 	Notes         [2]offline.Notes // for the model and for the other one
 	Groups        []groupFolds     // for each model, if they rank

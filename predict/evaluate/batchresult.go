@@ -74,8 +74,7 @@ func (t *batchTask) addComparison(r *Result, sums *batchSums) {
 		d.Low, d.High = &bounds.Low, &bounds.High
 	}
 	r.Against = &Comparison{ModelSHA256: other.Stored.SHA256(), Metrics: sums.Loss[1].Metrics(), Confidence: confidence,
-		Differences: map[string]Difference{"loss": d}, Unreadable: r.BadRows - sums.Notes[0].Bad,
-		changedInputs: t.data[1].ChangedInputs(sums.Notes[1])}
+		Differences: map[string]Difference{"loss": d}, Unreadable: r.BadRows - sums.Notes[0].Bad}
 	if sharesFiles(t.data[1], &own.Job.Data) {
 		r.Warnings = append(r.Warnings, artifact.WarnOfTrainingRows(otherModel))
 	}

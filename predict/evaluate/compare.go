@@ -24,7 +24,18 @@ type Comparison struct {
 	// Unreadable counts the rows that are left out only because the other model cannot read them.
 	Unreadable int64 `json:"unreadable_rows,omitempty"`
 
-	changedInputs []string // those of the other model, as in offline.Dataset.ChangedInputs
+	margins map[string]float64 // half the width of the confidence interval of each of the model's own metrics
+}
+
+// addMeasures adds the differences under the names that requirements have for them.
+func (c *Comparison) addMeasures(all map[string]float64) {
+	for name, d := range c.Differences {
+		all["difference."+name] = d.Difference
+		if d.Low != nil {
+			all["difference."+name+".low"] = *d.Low
+			all["difference."+name+".high"] = *d.High
+		}
+	}
 }
 
 // Difference is the difference between two models in one metric, with its confidence interval. The bounds are nil if
@@ -68,6 +79,11 @@ func (a *Accumulator) unlikeMetrics() []string {
 // of a confidence interval has a relative error of about 4%.
 func foldOf(row int64) byte { return byte(linalg.Mix(uint64(row)+0x9E3779B97F4A7C15) >> 56) }
 
+// timeFolds is the number of jackknife folds of a holdout by time. Each is a period, since neighboring rows share their
+// weather or their campaign, and random folds would take them for independent evidence (Künsch, "The jackknife and the
+// bootstrap for general stationary observations", 1989). Longer periods cover more of that, and too few give no variance.
+const timeFolds = 16
+
 // jackknifeLevels bounds the levels of the rankings that are merged again for each fold.
 const jackknifeLevels = 1 << 13
 
@@ -85,9 +101,13 @@ func (e *Evaluator) compare(a *Accumulator, own map[string]float64) *Comparison 
 		skipped = append(skipped, "loss")
 	}
 	replicates := [2][]map[string]float64{replicatesOf(&a.Folds[0]), replicatesOf(&a.Folds[1])}
+	c.margins = map[string]float64{}
 	for name, x := range own {
 		if y, ok := c.Metrics[name]; ok && !slices.Contains(skipped, name) {
 			c.Differences[name] = interval(name, x-y, replicates)
+			if margin, ok := marginOf(name, replicates[0], nil); ok {
+				c.margins[name] = margin
+			}
 		}
 	}
 	return c
@@ -153,23 +173,34 @@ const (
 
 func interval(name string, difference float64, replicates [2][]map[string]float64) Difference {
 	d := Difference{Difference: difference}
+	if half, ok := marginOf(name, replicates[0], replicates[1]); ok {
+		d.Low = new(difference - half)
+		d.High = new(difference + half)
+	}
+	return d
+}
+
+// marginOf returns half the width of the confidence interval of a metric, less that of another model unless its
+// replicates are nil.
+func marginOf(name string, own, other []map[string]float64) (half float64, ok bool) {
 	var values []float64
-	for fold, own := range replicates[0] {
-		x, defined := own[name]
-		y, alsoDefined := replicates[1][fold][name]
-		if !defined || !alsoDefined {
-			return d
+	for fold := range own {
+		x, defined := own[fold][name]
+		if defined && other != nil {
+			var y float64
+			y, defined = other[fold][name]
+			x -= y
 		}
-		values = append(values, x-y)
+		if !defined {
+			return 0, false
+		}
+		values = append(values, x)
 	}
 	n := float64(len(values))
 	if n < leastFolds {
-		return d
+		return 0, false
 	}
 	quantile := distuv.StudentsT{Sigma: 1, Nu: n - 1}.Quantile((1 + confidence) / 2)
-	half := float64(quantile * math.Sqrt((n-1)*stat.PopVariance(values, nil)))
-	if linalg.FiniteScalar(half) {
-		d.Low, d.High = new(difference-half), new(difference+half)
-	}
-	return d
+	half = float64(quantile * math.Sqrt((n-1)*stat.PopVariance(values, nil)))
+	return half, linalg.FiniteScalar(half)
 }

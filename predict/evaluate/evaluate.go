@@ -52,8 +52,9 @@ type Evaluator struct {
 	options  Options
 	models   []*subject // the model, and the one that it is compared with
 	drift    *drift.Counter
-	matcher  *rowMatcher        // for the other model; may be nil
-	stored   *storedPredictions // nil if the model computes the predictions
+	matcher  *rowMatcher         // for the other model; may be nil
+	stored   *storedPredictions  // nil if the model computes the predictions
+	periodOf func(row int64) int // the jackknife fold of a row that is held out by time; nil for random folds
 	warnings []param.Warning
 	grouping sync.Mutex // held while a part of the groups is in memory
 }
@@ -150,6 +151,9 @@ func New(ctx context.Context, model *predict.Scorer, data []*offline.Dataset, o 
 	}
 	if o.Against != nil {
 		e.matcher = newRowMatcher(data[1])
+		if n, periodOf := data[0].Periods(timeFolds); n >= leastFolds {
+			e.periodOf = periodOf
+		}
 	}
 	if o.Threshold != nil {
 		e.models[0].threshold = *o.Threshold

@@ -1,16 +1,17 @@
 package evaluate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"math"
-	"slices"
 	"strings"
 
 	"parley/datashard"
 	"parley/datashard/holdout"
 	"parley/internal/artifact"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/predict"
@@ -21,31 +22,38 @@ import (
 // or some of them.
 const NotCompared = "not_compared"
 
-// ChangedInputs is the code of the warning that the rows of a comparison have values unlike any that the current version
-// was trained on. The comparison then favors the new model, which may have learned from the same fault.
-const ChangedInputs = "changed_inputs"
-
 // Gate describes what a job with run.publish measures.
 type Gate struct {
 	Candidate *predict.Scorer
-	Current   *predict.Scorer // nil if the output has no version yet
-	Version   int             // the number of Current
-	// Files are the job's test data. If Holdout is not nil they are its training data, of which only those rows count.
-	Files   *datashard.Scanner
+	Current   *predict.Scorer     // nil if the output has no version yet
+	Version   *job.CurrentVersion // describes Current
+	Train     *datashard.Scanner
+	Manifest  *plan.Manifest // of Train
+	// The models are measured on Test, or on the rows of Holdout. At least one of them is nil.
+	Test    *datashard.Scanner
 	Holdout *holdout.Set
 }
 
-// Compare measures both models on all cores. If the current version cannot be measured on these rows, as when a column
-// is gone, the result says why and has only the candidate's measures.
-func (g Gate) Compare(ctx context.Context) (*artifact.Comparison, error) {
-	c := &artifact.Comparison{Set: plan.SetTest}
-	if g.Holdout != nil {
+// Compare checks the inputs of the new rows, and measures both models on all cores. If the current version cannot be
+// measured on these rows, as when a column is gone, the result says why and has only the candidate's measures.
+func (g Gate) Compare(ctx context.Context) (c *artifact.Comparison, err error) {
+	c = new(artifact.Comparison)
+	if g.Current != nil {
+		c.Against = g.Version.Version
+		c.AgainstSHA256 = g.Current.Stored.SHA256()
+		if c.ChangedInputs, err = g.changedInputs(ctx); err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case g.Test != nil:
+		c.Set = plan.SetTest
+	case g.Holdout != nil:
 		c.Set = plan.SetHoldout
+	default:
+		return c, nil
 	}
 	against := g.Current
-	if against != nil {
-		c.Against, c.AgainstSHA256 = g.Version, against.Stored.SHA256()
-	}
 	if against != nil && len(g.Candidate.Job.ComparedMetrics()) == 0 { // no requirement can ask for it
 		c.Incomparable = fmt.Sprintf("two %s models cannot be compared", g.Candidate.Stored.Kind)
 		against = nil
@@ -57,49 +65,36 @@ func (g Gate) Compare(ctx context.Context) (*artifact.Comparison, error) {
 			c.Incomparable, _, _ = strings.Cut(c.Incomparable, "\n")
 		}
 		c.Warnings = append(c.Warnings, param.Warningf(NotCompared, "the model was not compared with version %d: %s",
-			g.Version, c.Incomparable))
+			c.Against, c.Incomparable))
 		r, err = g.evaluate(ctx, nil)
 	}
 	if err != nil {
 		return nil, err
 	}
 	c.Measures = r.Measures()
-	c.Warnings = append(c.Warnings, g.warningsOf(r)...)
-	return c, nil
+	c.Warnings = append(c.Warnings, warningsOfComparison(r, c.Against)...)
+	newest := g.Holdout
+	if r.Against != nil {
+		if newest, err = g.addDifferences(ctx, c, r); err != nil {
+			return nil, err
+		}
+	}
+	return c, cmp.Or(g.addSignal(ctx, c, newest), g.addLostFit(c))
 }
 
-// warningsOf returns the warnings of an evaluation that are about the comparison. The job itself warns of its data.
-func (g Gate) warningsOf(r *Result) (all []param.Warning) {
-	name := fmt.Sprint("version ", g.Version)
+// warningsOfComparison returns the warnings of an evaluation that are about the comparison with a version. The job itself
+// warns of its data.
+func warningsOfComparison(r *Result, version int) (all []param.Warning) {
 	for _, w := range r.Warnings {
-		switch w.Code {
-		case artifact.ComparedOnTrainingRows:
-			all = append(all, artifact.WarnOfTrainingRows(name))
-		case "other_vocabulary", "unlike_metrics":
+		if w.Code == "other_vocabulary" || w.Code == "unlike_metrics" {
 			all = append(all, w)
 		}
 	}
-	if changed := g.changedInputs(r); len(changed) > 0 {
-		all = append(all, param.Warningf(ChangedInputs, "in the rows of the comparison, these columns are empty, or far "+
-			"outside the range that %s was trained on: %s. Check whether they are broken or have another unit, since the "+
-			"comparison then favors the new model", name, strings.Join(changed, ", ")))
-	}
 	if r.Against != nil && r.Against.Unreadable > 0 {
-		all = append(all, param.Warningf(NotCompared, "%s cannot read %d of the rows, so they count for neither model: "+
-			"parley evaluate shows why", name, r.Against.Unreadable))
+		all = append(all, param.Warningf(NotCompared, "version %d cannot read %d of the rows, so they count for neither "+
+			"model: parley evaluate shows why", version, r.Against.Unreadable))
 	}
 	return all
-}
-
-// changedInputs returns the columns that look broken to the current version. The column of data.split.time is not among
-// them, since the rows of a comparison are meant to be later than those of training.
-func (g Gate) changedInputs(r *Result) []string {
-	if r.Against == nil {
-		return nil
-	}
-	split := g.Candidate.Job.Data.Split
-	isSplitTime := func(name string) bool { return split.ByTime() && name == split.Time }
-	return slices.DeleteFunc(slices.Clone(r.Against.changedInputs), isSplitTime)
 }
 
 // evaluate measures the candidate, beside another model unless that is nil.
@@ -108,7 +103,7 @@ func (g Gate) evaluate(ctx context.Context, against *predict.Scorer) (*Result, e
 		return g.evaluateHeldEvents(ctx, against)
 	}
 	r, err := g.evaluateOn(ctx, against, g.Holdout)
-	if h := g.Holdout; param.KindOf(err) == param.Invalid && h != nil && h.EndFile-h.FirstFile < g.Files.Files() {
+	if h := g.Holdout; param.KindOf(err) == param.Invalid && h != nil && h.EndFile-h.FirstFile < g.Train.Files() {
 		// The files of the holdout may lack a column that the others have. Among those, its cells are missing values.
 		return g.evaluateOn(ctx, against, h.InAllFiles())
 	}
@@ -133,6 +128,6 @@ func (g Gate) evaluateHeldEvents(ctx context.Context, against *predict.Scorer) (
 func (g Gate) evaluateOn(ctx context.Context, against *predict.Scorer, held *holdout.Set) (*Result, error) {
 	o := Options{Against: against, MaxBadRows: math.MaxInt64} // the job has applied data.quality
 	return run(ctx, g.Candidate, offline.Input{}, o, func(m *artifact.Model, in offline.Input) (*offline.Dataset, error) {
-		return offline.Reread(ctx, m, in, g.Files, held)
+		return offline.Reread(ctx, m, in, cmp.Or(g.Test, g.Train), held)
 	})
 }

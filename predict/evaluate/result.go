@@ -87,7 +87,6 @@ func (e *Evaluator) Result(ctx context.Context, a *Accumulator) (*Result, error)
 	if len(e.models) > 1 {
 		r.Against = e.compare(a, r.Metrics)
 		r.Against.Unreadable = r.BadRows - a.Notes[0].Bad
-		r.Against.changedInputs = e.models[1].data.ChangedInputs(a.Notes[1])
 	}
 	if a.Groups != nil {
 		if err := r.addGroups(a.Groups); err != nil {
@@ -186,13 +185,8 @@ func (r *Result) Measures() map[string]float64 {
 	for _, d := range r.Drift {
 		all["psi"], all["psi."+d.Column] = max(all["psi"], d.Shift()), d.Shift()
 	}
-	if r.Against == nil {
-		return all
-	}
-	for name, d := range r.Against.Differences {
-		if all["difference."+name] = d.Difference; d.Low != nil {
-			all["difference."+name+".low"], all["difference."+name+".high"] = *d.Low, *d.High
-		}
+	if r.Against != nil {
+		r.Against.addMeasures(all)
 	}
 	return all
 }

@@ -196,6 +196,11 @@ func (r *unitReader) rowOf(model, i int) row {
 // addToFolds adds the row at a position to its fold of the jackknife. A counted row, which stands for several equal
 // rows, is spread over the folds as those rows would be.
 func (r *unitReader) addToFolds(folds *Partition, whole *row, position int64) {
+	if r.periodOf != nil {
+		r.key = append(r.key[:0], byte(r.periodOf(position)))
+		folds.add(r.key, whole, false)
+		return
+	}
 	if whole.Repeats <= 0 {
 		r.key = append(r.key[:0], foldOf(position))
 		folds.add(r.key, whole, false)

@@ -179,21 +179,6 @@ func (d *Dataset) fileWarnings() (lines []string) {
 	return lines
 }
 
-// ChangedInputs returns the columns that look broken, or as if they had another unit than in training. They are empty in
-// all rows, or far outside the training range in a tenth of them. Fewer such values are usual in columns with long tails.
-func (d *Dataset) ChangedInputs(n Notes) []string {
-	const share = 0.1
-	names := d.emptyInputs(n)
-	columns := d.set.Transform().NewUnseen().Columns
-	for i, count := range n.Unseen {
-		if columns[i].Numeric && count > 0 && float64(count) >= share*float64(d.Rows-n.Omitted) {
-			names = append(names, columns[i].Name)
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
 // emptyInputs returns the features that no row has, unless so many training rows lacked them that this may be chance.
 func (d *Dataset) emptyInputs(n Notes) (names []string) {
 	const unlikely = 0.01

@@ -13,6 +13,18 @@ import (
 // Reread opens the files of a training job's scanner as a model reads them. If held is not nil, only the held-out rows
 // are read. Only the fields of in that do not describe the files are used. The caller closes the dataset.
 func Reread(ctx context.Context, m *artifact.Model, in Input, files *datashard.Scanner, held *holdout.Set) (*Dataset, error) {
+	if held == nil {
+		return RereadFiles(ctx, m, in, files, 0, files.Files())
+	}
+	d, err := RereadFiles(ctx, m, in, files, held.FirstFile, held.EndFile)
+	if err == nil {
+		d.held = held
+	}
+	return d, err
+}
+
+// RereadFiles is Reread for all rows of the files from first to end.
+func RereadFiles(ctx context.Context, m *artifact.Model, in Input, files *datashard.Scanner, first, end int) (*Dataset, error) {
 	from := files.Source()
 	in.Path, in.Format = from.Path, from.Format
 	in.Vocab, in.Labels = from.Vocab, from.Labels
@@ -20,11 +32,7 @@ func Reread(ctx context.Context, m *artifact.Model, in Input, files *datashard.S
 	if err != nil {
 		return nil, err
 	}
-	first, end := 0, files.Files()
-	if held != nil {
-		first, end = held.FirstFile, held.EndFile
-	}
-	d := &Dataset{Model: m, input: in, held: held}
+	d := &Dataset{Model: m, input: in}
 	if d.set, d.release, err = files.Reread(ctx, source, first, end); err != nil {
 		return nil, err
 	}
@@ -37,6 +45,15 @@ func Reread(ctx context.Context, m *artifact.Model, in Input, files *datashard.S
 
 // IsSubset reports whether only some of the dataset's rows are read.
 func (d *Dataset) IsSubset() bool { return d.held != nil }
+
+// Periods is holdout.Set.Periods for the rows of the dataset.
+func (d *Dataset) Periods(most int) (n int, periodOf func(row int64) int) {
+	if d.held == nil {
+		return 0, nil
+	}
+	n, inHoldout := d.held.Periods(most)
+	return n, func(row int64) int { return inHoldout(d.held.FirstRow + row) }
+}
 
 // ReadRows counts the rows that are read, whether they are good or bad.
 func (d *Dataset) ReadRows() int64 {

@@ -247,12 +247,7 @@ func (s *Survey) guessTask() learningTask {
 		}
 		return g
 	case c.Distinct == 2:
-		positive := c.Top[1] // the rarer one
-		for _, v := range c.Top {
-			if v.isPositive() {
-				positive = v
-			}
-		}
+		positive := s.positiveClass(c)
 		other := c.Top[0]
 		if other == positive {
 			other = c.Top[1]
@@ -265,6 +260,25 @@ func (s *Survey) guessTask() learningTask {
 		return learningTask{kind: "softmax", why: "multiclass classification: each value is a class", about: balance(c)}
 	}
 	return learningTask{kind: "logistic", why: "one class versus the rest", about: balance(c), option: oneOf(c)}
+}
+
+// positiveClass chooses among two names. A prediction must keep its meaning from run to run, so the choice of an earlier
+// model comes first. The rarer class is usually the one of interest, but near balance chance decides which that is.
+func (s *Survey) positiveClass(c *Column) ValueCount {
+	const balanced = 2.0 / 3 // the rows of the rarer class per row of the other
+	both := c.Top[:2]
+	if at := slices.IndexFunc(both, func(v ValueCount) bool { return v.Text == s.positive }); at >= 0 {
+		return both[at]
+	}
+	for _, v := range slices.Backward(both) {
+		if v.isPositive() {
+			return v
+		}
+	}
+	if float64(both[1].Rows) >= balanced*float64(both[0].Rows) && both[0].Text > both[1].Text {
+		return both[0]
+	}
+	return both[1]
 }
 
 // positives are the usual names of the positive class, beginning with "yes" in several languages.

@@ -147,6 +147,9 @@ func (d *jobDraft) givenFields() []string {
 // Continue makes the drafts those of a warm start from a model that reads the given columns.
 func (s *Survey) Continue(columns []string) { s.continued = columns }
 
+// KeepPositive makes a class the positive one, if the label has it and one other name. class may be empty.
+func (s *Survey) KeepPositive(class string) { s.positive = class }
+
 // isTaken reports whether the given settings keep a column from being a feature.
 func (d *jobDraft) isTaken(name string) bool {
 	data := &d.given.Data

@@ -53,6 +53,7 @@ type Survey struct {
 	positions map[string]int         // of the Columns, by name
 
 	continued   []string                // set by Continue
+	positive    string                  // set by KeepPositive
 	profileTest func() (*Survey, error) // set by CompareTest, if the values of the test data may choose the split
 }
 

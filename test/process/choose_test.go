@@ -64,7 +64,7 @@ func TestDraftChoosesTrees(t *testing.T) {
 	if again := p.trainReport("runs/t/job.yaml", "output=again"); first.Trees == nil || again.ModelSHA256 != first.ModelSHA256 {
 		t.Fatalf("%s has the hash %s, and its job file gives %s", chosenName(first), first.ModelSHA256, again.ModelSHA256)
 	}
-	if warm := p.trainReport("t.csv", "--label=y", "model.init=runs/t", "model.trees=2", "output=warm"); *warm.Trees != *first.Trees+2 {
+	if warm := p.trainReport("t.csv", "--label=y", "model.init=runs/t", "model.trees=2", "data.holdout=null", "output=warm"); *warm.Trees != *first.Trees+2 {
 		t.Errorf("a warm start has %d trees after %d", *warm.Trees, *first.Trees)
 	}
 	for override, want := range map[string]string{"model.l2=1": "gam", "model.l1=0.001": "linear", "model.leaves=4": "gbdt", "--model=gam": "nothing"} {

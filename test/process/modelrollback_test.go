@@ -23,7 +23,7 @@ type clickStream struct{ *place }
 func newClickStream(t *testing.T) clickStream {
 	s := clickStream{newPlace(t)}
 	s.write("job.yaml", "data: {train: in, label: y, hash: 8}\nmodel: logistic\n"+
-		"run: {until: now, publish: {require: auc>=0.7}}\noutput: out\n")
+		"run: {until: now, publish: {require: auc>=0.7, always: true}}\noutput: out\n")
 	return s
 }
 

@@ -97,7 +97,7 @@ func testStoredStreamRollsBack(t *testing.T, release string) {
 			t.Errorf("to version %d: %+v", version, r)
 		}
 		s.expectModel(s.versionReport(version))
-		got := s.train()
+		got := s.train("run.publish.always=true")
 		if got.Rows != rows {
 			t.Errorf("from version %d on the stream has %d rows, want %d", version, got.Rows, rows)
 		}

@@ -131,7 +131,7 @@ func TestDailyVersions(t *testing.T) {
 
 	l.add(4, "late", 2)
 	l.train(exitDone, "")
-	if last := l.wantVersions(1, 2, 3)[2]; last.Rows != 1600 || !slices.Contains(last.Warnings, artifact.ComparedOnTrainingRows) {
+	if last := l.wantVersions(1, 2, 3)[2]; last.Rows != 1600 || !l.report("m").Publication.Comparison.Recorded {
 		t.Errorf("after late rows: %+v", last)
 	}
 	if err := os.Remove(l.path("lake/dt=2026-03-04/late.csv")); err != nil {
@@ -153,9 +153,10 @@ func TestDailyVersions(t *testing.T) {
 	})
 	l.wantVersions(1, 2, 3, 4)
 
-	l.add(5, "part", 0)
-	l.train(exitUnmet, "version 4 stays the current one")
-	l.unchangedBy(func() { l.train(exitUnmet, "the rejected model has this job and these rows") })
+	const strict = "run.publish.require=auc>=0.98"
+	l.add(5, "part", 2)
+	l.train(exitUnmet, "version 4 stays the current one", strict)
+	l.unchangedBy(func() { l.train(exitUnmet, "the rejected model has this job and these rows", strict) })
 	l.train(exitUnmet, "auc>=0.99", "run.publish.require=auc>=0.99")
 	l.wantVersions(1, 2, 3, 4)
 	if o := l.train(exitDone, "is judged again", "run.publish.require=auc>=0.1"); strings.Contains(o.stderr, "epoch") {
@@ -164,7 +165,7 @@ func TestDailyVersions(t *testing.T) {
 	if last := l.wantVersions(3, 4, 5)[2]; last.ModelSHA256 != l.report("m/rejected").ModelSHA256 {
 		t.Errorf("version 5 is not the rejected model: %+v", last)
 	}
-	l.train(exitUnmet, "", "--force")
+	l.train(exitUnmet, "", "--force", strict)
 	l.ok("model", "promote", "plain", "m")
 	l.wantVersions(3, 4, 5, 6)
 
@@ -191,7 +192,7 @@ func TestRepeatedRowsOfACommand(t *testing.T) {
 func TestCurrentVersionCannotBeMeasured(t *testing.T) {
 	t.Parallel()
 	l := newDailyLake(t, 1, 2)
-	l.train(exitDone, "this is not required of the first")
+	l.train(exitDone, "there was no version to compare with")
 	for _, name := range []string{"lake/dt=2026-03-01/part.csv", "lake/dt=2026-03-02/part.csv"} {
 		l.write(name, strings.Replace(l.read(name), "at,x,", "at,z,", 1))
 	}
@@ -203,7 +204,7 @@ func TestCurrentVersionCannotBeMeasured(t *testing.T) {
 	}
 }
 
-// TestChangedInputs: a column that is rescaled or emptied in the newest day gives a warning.
+// TestChangedInputs: a column that is rescaled or emptied in the newest day rejects the model, until that is promoted.
 func TestChangedInputs(t *testing.T) {
 	t.Parallel()
 	column := regexp.MustCompile(`(?m)^(2026[^,]*),([^,]*),`)
@@ -213,10 +214,10 @@ func TestChangedInputs(t *testing.T) {
 		l.add(4, "part", 2)
 		const newest = "lake/dt=2026-03-04/part.csv"
 		l.write(newest, column.ReplaceAllString(l.read(newest), changed))
+		l.train(exitUnmet, `"x" looks broken`, "run.publish.require=rows>0")
+		l.ok("model", "promote", "m/rejected", "m")
+		l.write("lake/dt=2026-03-05/part.csv", strings.ReplaceAll(l.read(newest), "2026-03-04", "2026-03-05"))
 		l.train(exitDone, "", "run.publish.require=rows>0")
-		if !warnsOf(l.report("m"), "changed_inputs") {
-			t.Errorf("%s: the report has no warning", changed)
-		}
 	}
 }
 
@@ -228,9 +229,6 @@ func TestLaterTimesAreNoChangedInputs(t *testing.T) {
 	l.train(exitDone, "", features, "run.publish.require=rows>0")
 	l.add(9, "part", 2)
 	l.train(exitDone, "", features, "run.publish.require=rows>0")
-	if warnsOf(l.report("m"), "changed_inputs") {
-		t.Error("the column of data.split.time is taken for broken")
-	}
 }
 
 // TestAgainstTrainingRows: evaluate --against recognizes the training rows of the other model in their files, where few
@@ -261,8 +259,8 @@ func TestRandomHoldoutOfAMovingWindow(t *testing.T) {
 	for day := 1; day <= 4; day++ {
 		l.add(day, "part", 2)
 		l.train(exitDone, "", "data.split=null", "data.refit=false", "data.features=[{category: c}]", "run.publish={}")
-		if warned := warnsOf(l.report("m"), artifact.ComparedOnTrainingRows); warned != (day == 4) {
-			t.Errorf("day %d: warned: %t", day, warned)
+		if unseen := l.report("m").Publication.Comparison.UnseenRows; unseen > 0 != (day == 4) {
+			t.Errorf("day %d: the comparison is limited to %d rows", day, unseen)
 		}
 	}
 }
@@ -270,12 +268,13 @@ func TestRandomHoldoutOfAMovingWindow(t *testing.T) {
 func TestStreamObeysItsRequirements(t *testing.T) {
 	t.Parallel()
 	s := newClickStream(t)
+	s.write("job.yaml", strings.Replace(s.read("job.yaml"), ", always: true", "", 1))
 	l := dailyLake(s)
 	s.add(1, 2000, 3)
-	good := s.train("run.publish.always=false").ModelSHA256
+	good := s.train().ModelSHA256
 	s.add(2, 2000, 0)
 	for range 2 {
-		l.train(exitUnmet, "version 1 stays the current one", "run.publish.always=false")
+		l.train(exitUnmet, "version 1 stays the current one")
 		if s.report("out").ModelSHA256 != good || s.report("out/rejected").Rows != 4000 || s.exists("out/versions/2") {
 			t.Fatal("the model is published")
 		}
@@ -285,7 +284,7 @@ func TestStreamObeysItsRequirements(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 	s.add(3, 2000, 3)
-	if r := s.train("run.publish.always=false"); r.Stream.Version != 4 || r.Rows != 4000 {
+	if r := s.train(); r.Stream.Version != 4 || r.Rows != 4000 {
 		t.Errorf("version %d has %d rows", r.Stream.Version, r.Rows)
 	}
 }

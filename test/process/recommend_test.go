@@ -59,11 +59,15 @@ func TestGivenSettingsAreChecked(t *testing.T) {
 	}
 	p.write("log.csv", string(log))
 	p.write("job.yaml", "{data: {train: log.csv, user: user, item: item}, model: {kind: als, rank: 3, l2: 3, alpha: 1}, output: out}")
-	for overrides, want := range map[string]string{"": "", "model.rank=50 model.l2=1e-3": "not_above_popularity", "model.l2=500": "vectors_near_zero"} {
+	for overrides, want := range map[string]string{"": "", "model.rank=50 model.l2=1e-3": "not_above_popularity"} {
 		p.ok(strings.Fields("train job.yaml --force " + overrides)...)
 		if got := p.report("out").Warnings; (len(got) == 0) != (want == "") || want != "" && got[0].Code != want {
 			t.Errorf("%s: the warnings are %v, want %q", overrides, got, want)
 		}
+	}
+	if o := p.run("train", "job.yaml", "model.l2=500", "output=useless"); o.code == exitDone || p.exists("useless/model") ||
+		!strings.Contains(o.stderr, "lower model.l2") {
+		t.Errorf("vectors near 0: exit code %d: %s", o.code, o.stderr)
 	}
 }
 

@@ -31,7 +31,7 @@ func TestJobsWarnOfRelatedRows(t *testing.T) {
 		{"data.train.path=copied.csv", "related_rows"},
 		{"data.train.path=copied.csv data.holdout=null --folds=2", "related_rows"},
 		{"data.train.path=copied.csv data.split.copies=[b,a]", ""},
-		{"data.train.path=grown.csv model.init=old", "repeated_rows"},
+		{"data.train.path=grown.csv model.init=old data.holdout=null data.refit=false", "repeated_rows"},
 		{"data.train.path=new.csv model.init=old", ""},
 	} {
 		report := p.ok(strings.Fields(fmt.Sprintf("train j.yaml --json output=o%d %s", i, c[0]))...)

@@ -24,7 +24,7 @@ func TestUploads(t *testing.T) {
 	at := " --cluster " + first.Bind
 	p.says(t, exitUsage, "the trainers take no uploads", "train job.yaml output=a"+at)
 	startNode(t, "--data-roots", t.TempDir(), "--max-uploads", "1MB", "--join", first.Bind)
-	for _, args := range []string{"docs.yaml", "lake.yaml", "job.yaml model.init=data/out",
+	for _, args := range []string{"docs.yaml", "lake.yaml", "job.yaml model.init=data/out optimizer.kind=adagrad",
 		"job.yaml data.train.path=k=v/parts data.test.path=k=v/parts/d*/*.csv"} {
 		p.says(t, exitDone, "", "train --force "+args+" output=b")
 		model, warnings := p.read("b/model/model.json"), p.report("b").Warnings

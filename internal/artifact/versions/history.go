@@ -89,9 +89,7 @@ func (h *History) Current() *job.CurrentVersion {
 	if v.Report == nil {
 		return nil
 	}
-	current := &job.CurrentVersion{Version: v.Number, ModelSHA256: v.Report.ModelSHA256}
-	current.TimeColumn, current.TrainedUntil = v.Report.TrainedUntil()
-	return current
+	return v.Report.AsCurrent(v.Number)
 }
 
 // Runs returns the reports that have a Publication, whether rejected or not, the latest first.
@@ -134,9 +132,9 @@ func (h *History) CheckWindow(w *plan.Window) error {
 }
 
 // IsOutdated reports whether the verdict of a publication rests on a comparison with another model than the current one.
-// compares says that its requirements need such a comparison.
+// compares says that its requirements need such a comparison. Its faults always do.
 func (h *History) IsOutdated(p *artifact.Publication, compares bool) bool {
-	if !compares {
+	if !compares && len(p.Faults) == 0 {
 		return false
 	}
 	if p.Comparison == nil || !p.Comparison.IsAgainst(h.Current()) {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"reflect"
 	"slices"
+	"strings"
 
 	"parley/internal/artifact"
 	"parley/internal/job"
@@ -114,8 +115,9 @@ func offerOf(hooks kind.Hooks, earlier *EarlierJob, j *job.Job) Offer {
 // failedSearch has the warnings of a job whose search is no guide for other rows, as after a day of broken labels.
 var failedSearch = []string{"worse_than_null", "no_trees", "not_above_popularity", "vectors_near_zero"}
 
-// passOn returns the settings that the earlier job passes on to j, or else why there are none.
-func (e *EarlierJob) passOn(o Offer, j *job.Job) (_ *job.Searched, whyNot string) {
+// passOn returns the settings that the earlier job passes on to j, or else why there are none. files are the
+// fingerprints of those that it has trained on.
+func (e *EarlierJob) passOn(o Offer, j *job.Job, files []string) (_ *job.Searched, whyNot string) {
 	for _, w := range e.Report.Warnings {
 		if slices.Contains(failedSearch, w.Code) {
 			return nil, "the earlier job has the warning " + w.Code
@@ -131,6 +133,8 @@ func (e *EarlierJob) passOn(o Offer, j *job.Job) (_ *job.Searched, whyNot string
 		return nil, "run.stop asks for early stopping"
 	case key != "":
 		return nil, key + " has changed"
+	case len(files) == 0 || taken != nil && taken.Searched != nil && taken.Searched.Files == "":
+		return nil, "the earlier job does not say which files its search has read"
 	case taken != nil && taken.Searched != nil:
 		s := *taken.Searched
 		s.Runs++
@@ -140,5 +144,9 @@ func (e *EarlierJob) passOn(o Offer, j *job.Job) (_ *job.Searched, whyNot string
 	}
 	o.Searched.Rows = e.SearchRows()
 	o.Searched.Runs = 1
+	o.Searched.Files = strings.Join(files, " ")
+	if w := e.Report.Window; w != nil {
+		o.Searched.Partition = w.Last
+	}
 	return &o.Searched, ""
 }

@@ -40,7 +40,7 @@ func StartingPoint(j *job.Job, hooks kind.Hooks, m *artifact.Model,
 	if column, value := report.TrainedUntil(); j.Data.Split.ByTime() && column == j.Data.Split.Time {
 		s.TrainedTo = value
 	}
-	s.Searched, s.NoSearch = e.passOn(offer, j)
+	s.Searched, s.NoSearch = e.passOn(offer, j, m.TrainedFiles)
 	return s, nil
 }
 

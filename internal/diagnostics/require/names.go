@@ -10,6 +10,14 @@ import (
 // not have its nominal coverage.
 var NotCompared = []string{"mean_label", "ece", "weighted_ece"}
 
+// These are measured only for run.publish.
+const (
+	// Signal is by how many standard errors the labels of the newest rows depend on an input or on the prediction.
+	Signal = "signal"
+	// LostFit is the share of the current version's fit to its training rows that a model with other features lacks.
+	LostFit = "lost_fit"
+)
+
 // CutDifference splits a name such as difference.logloss.low into the metric and the bound of its confidence interval,
 // which is "low", "high" or "". ok is false for names that do not compare two models.
 func CutDifference(name string) (metric, bound string, ok bool) {
@@ -34,7 +42,7 @@ func CutDrift(name string) (column string, ok bool) {
 // Compares reports whether the requirement needs a second model.
 func (r Requirement) Compares() bool {
 	_, _, ok := CutDifference(r.Metric)
-	return ok
+	return ok || r.Metric == LostFit
 }
 
 // Compares reports whether any of the requirements needs a second model.

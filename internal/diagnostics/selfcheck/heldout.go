@@ -22,7 +22,7 @@ func StandardError(p *plan.Plan, s *metric.Summary) (name string, value float64)
 	return c.metric, s.LossError() * c.shown
 }
 
-// refitWorse warns if the second fit of data.refit is clearly worse than the model that was measured. That model's loss on
+// refitWorse refuses the model if the second fit of data.refit is clearly worse than the model that was measured. That model's loss on
 // all rows lies between its training loss and its holdout loss. A second fit with more regularization may come close to
 // the higher of them, but no good model fits its own rows worse than the first one has predicted new rows.
 func refitWorse(r *Result, train *metric.Summary) *param.Warning {
@@ -50,11 +50,18 @@ func refitWorse(r *Result, train *metric.Summary) *param.Warning {
 	if !(saved.model > bound+margin+noise) {
 		return nil
 	}
-	return warnOfRefit(saved.metric, saved.model*saved.shown, first.model*first.shown, held.model*held.shown)
+	w := warnOfRefit(saved.metric, saved.model*saved.shown, first.model*first.shown, held.model*held.shown)
+	// The latest rows may be easier than the others, or call for more regularization. Whether they matter more than a
+	// moderate loss of fit, only the user knows.
+	const moderate = 1.25
+	if r.Plan.Job.Data.Split.ByTime() && saved.model <= moderate*bound {
+		w.Code = "refit_worse"
+	}
+	return w
 }
 
 func warnOfRefit(name string, saved, first, held float64) *param.Warning {
-	return warning("refit_worse", "the model that was trained again on all rows has the training %s %.4g, clearly worse "+
+	return warning(refitIsWorse, "the model that was trained again on all rows has the training %s %.4g, clearly worse "+
 		"than the first fit's %.4g in training and %.4g on the holdout, so the holdout metrics do not hold for it: "+
 		"save the first fit instead, with data.refit=false", name, saved, first, held)
 }

@@ -26,7 +26,7 @@ func TestOwnLoss(t *testing.T) {
 		"one epoch":               {epochs: []float64{1}, train: 0.9, holdout: 1.3, batches: 20},
 		"nothing learned":         {epochs: []float64{1, 1.4}, train: 1.4, holdout: 1.4, batches: 20},
 		"a good second fit":       {epochs: []float64{1, 0.3}, train: 0.2, holdout: 0.5, refit: 0.55, batches: 20},
-		"a bad second fit":        {epochs: []float64{1, 0.9}, train: 0.2, holdout: 0.5, refit: 0.9, batches: 20, want: []string{"refit_worse"}},
+		"a bad second fit":        {epochs: []float64{1, 0.9}, train: 0.2, holdout: 0.5, refit: 0.9, batches: 20, want: []string{refitIsWorse}},
 	} {
 		for _, unit := range []struct{ scale, offset float64 }{{1, 0}, {1e-3, 0}, {50, -1000}, {1, 100}} {
 			loss := func(x float64) float64 { return x*unit.scale + unit.offset }

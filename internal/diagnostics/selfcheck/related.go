@@ -18,7 +18,7 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// RepeatedRows is the code of the warning that model.init was fitted to held-out rows.
+// RepeatedRows is the code of the warning that model.init was fitted to rows of the job.
 const RepeatedRows = "repeated_rows"
 
 // OfHoldout returns the warnings that a job's validation is too kind, because of rows that give each other's label
@@ -43,7 +43,11 @@ func OfHoldout(j *job.Job, train *plan.Manifest, t *feature.Transform,
 		large := train.Rows > 4*int64(len(trained))
 		repeats := earlier.Rows.Knows(trained) || large && sharePartitions(earlier.Partitions, j, train.Window)
 		switch {
-		case memorizes && (earlier.Rows.Knows(rowHashes(&sample.HeldOut, names)) || validates && repeats):
+		case memorizes && earlier.Rows.Knows(rowHashes(&sample.HeldOut, names)):
+			all = append(all, param.Warningf(holdoutIsKnown, "model.init was fitted to many of the held-out rows, so the "+
+				"metrics and intervals would be too good: retrain on all rows with model.start_from in its place, give "+
+				"the job only the new rows, or set data.holdout=null"))
+		case memorizes && validates && repeats:
 			all = append(all, WarnOfRepeats())
 		case repeats && j.Refitted == nil:
 			all = append(all, param.Warningf(RepeatedRows, "model.init has already learned from many of these rows, so "+

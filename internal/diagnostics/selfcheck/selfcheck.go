@@ -75,9 +75,6 @@ func OfResult(r *Result) (all []param.Warning) {
 	if w := refitWorse(r, train); w != nil {
 		all = append(all, *w)
 	}
-	if w := initForgotten(r.Plan); w != nil {
-		all = append(all, *w)
-	}
 	if r.Plan.Job.Model.About().RunsCode {
 		if w := overfitsOwnLoss(r, train); w != nil {
 			all = append(all, *w)
@@ -206,7 +203,7 @@ func worseThanNull(r *Result, train *metric.Summary) *param.Warning {
 			name, advice = string(set), "the model overfits, or these rows differ from the training rows; "+r.overfitAdvice()
 		}
 		bound := map[metric.Kind]string{metric.Quantiles: "at most "}[s.Kind]
-		return warning("worse_than_null", "the %s %s is %.4g, worse than the null model, a constant prediction, which has %s%.4g: %s", name, null.metric, null.model*null.shown, bound, null.loss*null.shown, advice)
+		return warning(WorseThanNull, "the %s %s is %.4g, worse than the null model, a constant prediction, which has %s%.4g: %s", name, null.metric, null.model*null.shown, bound, null.loss*null.shown, advice)
 	}
 	return nil
 }

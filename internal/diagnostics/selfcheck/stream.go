@@ -41,7 +41,7 @@ func OfStream(p *plan.Plan, recent, test *metric.Summary, drifted string) (all [
 		name, s = "recent progressive", recent
 	}
 	if null, ok := streamNull(p, s); ok && recent.Rows >= minStreamRows && -null.gain() > max(streamAboveNull*null.loss, null.noise) {
-		all = append(all, param.Warningf("worse_than_null", "the %s %s is %.4g, worse than the null model, a constant prediction, which has %.4g: %s", name, null.metric, null.model*null.shown, null.loss*null.shown, advice))
+		all = append(all, param.Warningf(WorseThanNull, "the %s %s is %.4g, worse than the null model, a constant prediction, which has %.4g: %s", name, null.metric, null.model*null.shown, null.loss*null.shown, advice))
 	}
 	return all
 }

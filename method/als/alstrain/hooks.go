@@ -204,13 +204,19 @@ func (Hooks) Warnings(r *selfcheck.Result) (all []param.Warning) {
 		all = append(all, param.Warningf("not_converged", "a user and an item have the confidence %.3g, and above %.3g rounding errors can end "+
 			"the training short of its optimum: set model.confidence to log, or lower model.alpha", train.Largest, float64(exactConfidence)))
 	}
+	found := outcomeOf(r.Plan.Train)
 	if len(r.Measured) > 0 && r.Measured[0] < minNorm {
-		all = append(all, param.Warningf("vectors_near_zero", "model.l2 %g has shrunk all vectors nearly to 0, so the recommendations "+
+		// The job's own penalty is refused. One that was chosen says that the events are too few for more than popularity.
+		code := "vectors_near_zero"
+		// Without a search there is no outcome, and a second fit is given what the first has chosen.
+		if (found.GivenL2 || found.L2 == 0) && r.Plan.Job.Refitted == nil {
+			code = selfcheck.PenaltyErasesModel
+		}
+		all = append(all, param.Warningf(code, "model.l2 %g has shrunk all vectors nearly to 0, so the recommendations "+
 			"are not personalized: lower model.l2, or train on more events", r.Plan.Job.Model.L2))
 	} else if items := unlearnedItems(r); items > 0 {
 		all = append(all, unlearnedWarning(r.Plan, items))
 	}
-	found := outcomeOf(r.Plan.Train)
 	if found.Better != nil {
 		all = append(all, found.poorL2Warning(r.Plan.Job.Model.L2))
 	}

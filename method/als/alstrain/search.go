@@ -65,6 +65,8 @@ type outcome struct {
 	GainError    float64 // the standard error of the model's NDCG gain over popularity
 	// Reused is the earlier search that has found the settings, if the job has run none.
 	Reused *job.Searched `json:",omitempty"`
+	// GivenL2 says that the job has set model.l2.
+	GivenL2 bool `json:",omitempty"`
 	// Better is nil unless the job's own l2 has done clearly worse than the usual one: see search.tryUsualL2.
 	Better *betterL2 `json:",omitempty"`
 }
@@ -368,6 +370,7 @@ func (x search) choose(resultsOf trialRunner) (*outcome, error) {
 	best := x.trials[o]
 	o.L2 = rounded(o.L2 * linalg.Exp(float64(between*math.Ln2/4)+float64(power*linalg.Log(float64(s.every)))))
 	found := &outcome{Objective: o.Objective, Rank: o.Rank, Trials: x.count, Every: s.every, Better: better}
+	found.GivenL2 = x.given.L2 != 0
 	if best != nil { // a cut may precede the first trial on a sample
 		found.Cases, found.Metrics, found.GainError = best.Users, best.Metrics(), best.GainError()
 	}

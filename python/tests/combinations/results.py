@@ -95,8 +95,6 @@ def check_warnings(job):
         fair.add("overdispersion")
     if job.has("warm"):  # the earlier trees may leave nothing to learn
         fair.update({"no_trees", "repeated_rows"})
-    if job.has("warm") and (job.has("lbfgs") or (job.has("l2") and job.kind == "fm")):
-        fair.add("init_forgotten")
     for w in job.report["warnings"]:
         require(w["code"] in fair or job.notes.get("gain", 1) < 0.5, "false warning " + w["code"], w["message"])
 

@@ -142,6 +142,7 @@ def expressible(model, form, options):
         or (kind in RECOMMENDERS and (form == "libsvm" or options - OF_EVENTS))
         or ("label_names" in options and task not in (*BINARY, "softmax"))
         or ("far_label" in options and task not in ("linear", "quantile"))
+        or ("warm" in options and ("lbfgs" in options or (kind == "fm" and "l2" in options)))  # refused in training
         or ("ovr" in options and kind != "softmax")
         or ("big_label" in options and task not in ("linear", "quantile", "gamma", "tweedie"))
         or ("wide_hash" in options and kind not in LINEAR)

@@ -105,17 +105,17 @@ full:
       data: {<<: *table, label: grade, hash: 13}
       model: {kind: softmax, l2: 1e-3}
       run: {workers: 3, ranges: 3}
-  softmax-start-from:
+  softmax-start-from-a-rough-fit:
     before:
-      - train job.yaml output=other model.start_from=null data.train.where=a<1
+      - train job.yaml output=other model.start_from=null run.tolerance=0.1
     job:
       data: {<<: *table, label: grade, hash: 13}
       model: {kind: softmax, start_from: other}
       optimizer: {kind: quasi_newton}
       run: {tolerance: 1e-4, workers: 3, ranges: 3}
-  als-start-from:
+  als-start-from-a-rough-fit:
     before:
-      - train job.yaml output=other model.start_from=null data.train.where=plays<4
+      - train job.yaml output=other model.start_from=null model.passes=3 run.seed=2
     command: recommend
     job:
       data: {train: events.csv, user: user, item: item, weight: plays}

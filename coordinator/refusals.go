@@ -1,0 +1,32 @@
+package coordinator
+
+// This file fails a training job that knows its model or its metrics to be wrong. Each error names the key that decides.
+
+import (
+	"cmp"
+
+	"parley/internal/diagnostics/selfcheck"
+)
+
+// checkStart fails a job whose warm start would lose the earlier model, or would be measured on that model's rows. It
+// reports whether the job goes on. A job that continues from a checkpoint is not asked, so that its work is not lost.
+func (t *trainingWorkflow) checkStart() bool {
+	if t.firstFit != nil {
+		return true
+	}
+	err := cmp.Or(selfcheck.CheckWarmStart(t.data.plan), selfcheck.Refusal(t.data.train.Warnings))
+	if err != nil {
+		t.fail(err)
+	}
+	return err == nil
+}
+
+// acceptModel fails a job whose assembled model is useless, and reports whether the job goes on. A candidate of a draft
+// is judged by its score instead.
+func (t *trainingWorkflow) acceptModel() bool {
+	if err := selfcheck.Refusal(selfcheck.OfResult(t.selfCheckInput())); err != nil && !t.job.Candidate {
+		t.fail(err)
+		return false
+	}
+	return true
+}

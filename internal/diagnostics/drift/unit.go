@@ -1,0 +1,137 @@
+package drift
+
+// This file tells a change of unit from the drift that real columns have. A PSI cannot: a day's temperatures, or a day of
+// the month, have no bin in common with those of the days before. A model is rejected for what is found here, so each
+// test asks for a pattern that weather, calendars and long tails do not produce.
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"parley/internal/linalg"
+)
+
+const (
+	// minUnitRows is the fewest values that are judged, and minShapeRows the fewest whose deciles show a shape.
+	minUnitRows  = 20
+	minShapeRows = 200
+	// grossFactor is a change of magnitude that counts whatever the shape. It is below the 60 of minutes and seconds.
+	grossFactor = 30
+	// leastFactor is the smallest change of scale that counts. It is below the 1.609 of miles and kilometers.
+	leastFactor = 1.5
+	// farWidths is how far all deciles must move, in distances between the outer deciles of the training data.
+	farWidths = 2
+	// rarelyMissing is the share of missing training values up to which an empty column is a fault.
+	rarelyMissing = 0.05
+)
+
+// deciles are the nine quantiles from 10% to 90%.
+type deciles [9]float64
+
+func (d *deciles) low() float64       { return d[0] }
+func (d *deciles) median() float64    { return d[4] }
+func (d *deciles) high() float64      { return d[8] }
+func (d *deciles) magnitude() float64 { return max(-d.low(), d.high()) }
+
+// varies reports whether most deciles differ, unlike those of a flag, a month or a column that is mostly 0.
+func (d deciles) varies() bool { return len(slices.Compact(d[:])) >= 5 }
+
+// deciles returns those of a histogram of numbers, whose edges are deciles and frequent values.
+func (c *Column) deciles() (d deciles) {
+	const slack = 0.02 // a bin ends at a value, and so not exactly at its share of the rows
+	rows := float64(linalg.Sum(c.Counts))
+	bin := 0
+	below := c.Counts[0]
+	for i := range d {
+		for bin+1 < len(c.Edges) && float64(below)/rows < float64(i+1)/10-slack {
+			bin++
+			below += c.Counts[bin]
+		}
+		d[i] = c.Edges[bin]
+	}
+	return d
+}
+
+// IsRarelyMissing reports whether nearly all training rows had a value.
+func (c *Column) IsRarelyMissing() bool {
+	return float64(c.Missing) <= rarelyMissing*float64(c.Missing+linalg.Sum(c.Counts))
+}
+
+// ChangeOfUnit says how a sample of new values shows that a numeric column has another unit than in training, or returns
+// "". It sorts the values.
+func (c *Column) ChangeOfUnit(values []float64) string {
+	if c.Type != "number" || len(c.Edges) == 0 || len(values) < minUnitRows {
+		return ""
+	}
+	slices.Sort(values)
+	var now deciles
+	for i := range now {
+		now[i] = values[(i+1)*len(values)/10]
+	}
+	was := c.deciles()
+	isZeroed := values[0] == 0 && values[len(values)-1] == 0 && was.varies() && was.low() > 0
+	isScaled := len(values) >= minShapeRows && isRescaled(&was, &now)
+	if !isZeroed && !isScaled && !isFar(&was, &now) {
+		return ""
+	}
+	return fmt.Sprintf("is mostly from %.4g to %.4g, and was from %.4g to %.4g", now.low(), now.high(), was.low(), was.high())
+}
+
+// isFar reports whether the values have another order of magnitude, or lie far beside the earlier ones.
+func isFar(was, now *deciles) bool {
+	typical := (math.Abs(was[2]) + math.Abs(was[6])) / 2
+	margin := float64(farWidths * (was.high() - was.low()))
+	switch {
+	case was.median() == 0 && !was.varies(): // such as rain, of which one day may have any multiple of the usual
+		return false
+	case now.magnitude() >= grossFactor*was.magnitude():
+		return true
+	case !now.varies() && now.median() == math.Trunc(now.median()): // such as the day of a year that has just begun
+		return false
+	case grossFactor*now.magnitude() <= typical:
+		return true
+	}
+	return was.varies() && now.varies() && (now.low() > was.high()+margin || now.high() < was.low()-margin)
+}
+
+// isRescaled reports whether the new deciles are the earlier ones times a factor. After division by it, each must be
+// nearer to its earlier value than to the next decile. A large factor is evidence itself, and allows twice that error.
+// A small one must hold for each decile of a positive column, since a windy month stretches a long tail much like a unit.
+func isRescaled(was, now *deciles) bool {
+	const largeFactor, ratioError = 5, 1.15
+	if !was.varies() {
+		return false
+	}
+	var ratios []float64
+	for i, x := range was {
+		if x != 0 {
+			ratios = append(ratios, now[i]/x)
+		}
+	}
+	slices.Sort(ratios)
+	factor := ratios[len(ratios)/2]
+	size := max(factor, 1/factor)
+	if factor <= 0 || size < leastFactor {
+		return false
+	}
+	tolerance := 0.5
+	if size >= largeFactor {
+		tolerance = 1
+	} else if was.low() > 0 && (ratios[0]*ratioError < factor || ratios[len(ratios)-1] > factor*ratioError) {
+		return false
+	}
+	steps := slices.Compact(slices.Clone(was[:]))
+	for i, x := range was {
+		off := now[i]/factor - x
+		step := slices.Index(steps, x)
+		if off < 0 {
+			step--
+		}
+		step = min(max(step, 0), len(steps)-2)
+		if math.Abs(off) > tolerance*(steps[step+1]-steps[step]) {
+			return false
+		}
+	}
+	return true
+}
