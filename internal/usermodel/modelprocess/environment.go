@@ -31,6 +31,8 @@ var fixed = []string{
 	"OMP_NUM_THREADS=1", "MKL_NUM_THREADS=1", "OPENBLAS_NUM_THREADS=1", "VECLIB_MAXIMUM_THREADS=1", "GOMAXPROCS=1",
 	"TOKENIZERS_PARALLELISM=false", "PYTHONHASHSEED=0", "PYTHONUNBUFFERED=1",
 	"CUBLAS_WORKSPACE_CONFIG=:4096:8", // PyTorch's deterministic algorithms on a GPU require it
+	// glibc would return the memory of each step's tensors to the kernel, and fault it in again for the next one.
+	"MALLOC_MMAP_THRESHOLD_=33554432", "MALLOC_TRIM_THRESHOLD_=268435456",
 }
 
 // environment returns the variables of a model process, given those of this program. Of two with one name, the last
