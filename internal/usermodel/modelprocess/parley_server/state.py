@@ -95,7 +95,7 @@ class TableRows:
     """The rows that a round uses of all tables of one width.
 
     A last, spare row follows them. Parley pads a batch's rows with it, and rows that a step has not used are written to
-    it. No result depends on its values.
+    it. It is zero in every step, since a module may read all of a weight, as for a penalty.
     """
 
     def __init__(self, tables: list[Table]) -> None:
@@ -115,6 +115,7 @@ class TableRows:
         positions = positions.where(used, self.state.shape[1] - 1)
         for slot, source in zip(self.state, rows):
             slot.index_copy_(0, positions, source)
+        self.state[:, -1].zero_()
 
     def attach(self, weights: torch.Tensor, sizes: list[int]) -> None:
         """Has the module compute with a batch's weights, of which each table has the given number of rows."""
