@@ -14,6 +14,7 @@ func TestStatusArrives(t *testing.T) {
 	renamed := map[string]string{"Jobs.Job": "Jobs.ID", "Coordinators.Id": "Coordinators.ID"}
 	for _, list := range []string{"Members.", "Lost."} {
 		for from, to := range map[string]string{"Memory": "Memory.Used", "MemoryLimit": "Memory.Limit", "Resources.Cpu": "CPU.Used", "Resources.Cores": "CPU.Limit",
+			"Resources.GpusTaken": "GPUs.Used", "Resources.Gpus": "GPUs.Limit",
 			"Resources.Disk": "Disk.Limit", "Resources.Sent": "Network.Sent", "Resources.Received": "Network.Received"} {
 			renamed[list+from] = list + to
 		}
