@@ -51,10 +51,9 @@ func refitWorse(r *Result, train *metric.Summary) *param.Warning {
 		return nil
 	}
 	w := warnOfRefit(saved.metric, saved.model*saved.shown, first.model*first.shown, held.model*held.shown)
-	// The latest rows may be easier than the others, or call for more regularization. Whether they matter more than a
-	// moderate loss of fit, only the user knows.
-	const moderate = 1.25
-	if r.Plan.Job.Data.Split.ByTime() && saved.model <= moderate*bound {
+	// The latest rows may be easier than the others, or call for more regularization. Even a second fit with several
+	// times the training loss may forecast better than the first, which lacks these rows.
+	if r.Plan.Job.Data.Split.ByTime() {
 		w.Code = "refit_worse"
 	}
 	return w

@@ -151,12 +151,12 @@ func TestStandardErrorOfRMSE(t *testing.T) {
 	}
 }
 
-// TestRefitAfterLaterRows: a moderate loss of fit is refused, unless the holdout is by time.
+// TestRefitAfterLaterRows: a loss of fit is refused, unless the holdout is by time.
 func TestRefitAfterLaterRows(t *testing.T) {
 	for keys, refused := range map[string]bool{"": true, "data.split.time=at": false} {
 		r := &Result{Plan: &plan.Plan{Job: parsed(t, "model.kind=gbdt data.train.path=a.csv data.train.format=csv data.label=y "+keys), Train: &plan.Manifest{}},
 			FirstTrain: classified(4000, 0.9),
-			Summaries:  summaries{plan.SetTrain: classified(5000, 0.82), plan.SetHoldout: classified(1000, 0.85)}}
+			Summaries:  summaries{plan.SetTrain: classified(5000, 0.7), plan.SetHoldout: classified(1000, 0.85)}}
 		if got := OfResult(r); !strings.Contains(codes(got), "refit_worse") || (Refusal(got) != nil) != refused {
 			t.Errorf("%q: %v", keys, got)
 		}
