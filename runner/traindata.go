@@ -119,7 +119,7 @@ func (r *run) draftAndTrain(ctx context.Context, file string, given *job.Job, ov
 func (r *run) trainDraft(ctx context.Context, file string, j *draftedJob) (*Result, error) {
 	s := &submission{run: r, job: j.Job, drafted: j}
 	if _, err := artifact.Open(filepath.Dir(file)); err != nil {
-		if err := r.saveDraft(file, j.HideSecrets(j.text)); err != nil {
+		if err := r.saveDraft(file, job.HideSecrets(j.Job, j.text)); err != nil {
 			return nil, err
 		}
 		return s.train(ctx)
@@ -130,7 +130,7 @@ func (r *run) trainDraft(ctx context.Context, file string, j *draftedJob) (*Resu
 	if err != nil && exit.Code(err) != exit.Interrupted {
 		return result, err
 	}
-	return result, cmp.Or(r.saveDraft(file, j.HideSecrets(j.text)), err)
+	return result, cmp.Or(r.saveDraft(file, job.HideSecrets(j.Job, j.text)), err)
 }
 
 // earlierDraft returns the job of a saved draft if --resume has to continue it, and otherwise nil. That is so if an

@@ -13,6 +13,7 @@ import (
 	"github.com/google/renameio/v2"
 
 	"parley/internal/feature/datastats"
+	"parley/internal/job"
 	"parley/node/access"
 	"parley/node/exit"
 	"parley/runner/survey"
@@ -162,7 +163,7 @@ func (r *tuning) writeBest(t *tune.Tuner) error {
 	if err != nil {
 		return err
 	}
-	if !bytes.Equal(text, t.Job().HideSecrets(text)) {
+	if !bytes.Equal(text, job.HideSecrets(t.Job(), text)) {
 		return renameio.WriteFile(r.out, text, 0o600, renameio.WithStaticPermissions(0o600))
 	}
 	return renameio.WriteFile(r.out, text, 0o644)

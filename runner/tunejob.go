@@ -71,7 +71,7 @@ func (r *tuning) draftFor(ctx context.Context, path string, overrides []string) 
 	if r.DryRun {
 		return nil
 	}
-	return r.saveDraft(r.config.Path, j.HideSecrets(j.text))
+	return r.saveDraft(r.config.Path, job.HideSecrets(j.Job, j.text))
 }
 
 // tunedOutput returns an output directory, or a new one beside it if it has a model.

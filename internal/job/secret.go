@@ -84,8 +84,8 @@ func shownWithin(text string) string {
 	return embedded.ReplaceAllStringFunc(text, Shown)
 }
 
-// HideSecrets returns the text of a job file with the addresses of the job redacted by Shown.
-func (j *Job) HideSecrets(text []byte) []byte {
+// HideSecrets returns the text of a job file with the addresses of its job j redacted by Shown.
+func HideSecrets(j *Job, text []byte) []byte {
 	for _, p := range j.addresses() {
 		if shown := Shown(*p.path); shown != *p.path {
 			text = bytes.ReplaceAll(text, []byte(strconv.Quote(*p.path)), []byte(strconv.Quote(shown)))
