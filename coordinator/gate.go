@@ -158,8 +158,13 @@ func constantFaults(current *job.CurrentVersion, c *artifact.Comparison, s selfc
 	if at < 0 || !current.BeatsConstant && !currentIsAhead(c, s) {
 		return nil
 	}
-	finding, _, _ := strings.Cut(warnings[at].Message, ": ") // the advice follows
-	return []string{fmt.Sprintf("unlike with version %d, %s", current.Version, finding)}
+	return []string{faultUnlike(current.Version, warnings[at])}
+}
+
+// faultUnlike turns a warning into the fault of a model, for a version that did not have it.
+func faultUnlike(version int, w param.Warning) string {
+	finding, _, _ := strings.Cut(w.Message, ": ") // the advice follows
+	return fmt.Sprintf("unlike with version %d, %s", version, finding)
 }
 
 // hasCollapsed reports whether a model is as good as a constant, on enough rows to show a gain like that of the current

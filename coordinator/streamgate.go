@@ -11,6 +11,7 @@ package coordinator
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -31,8 +32,7 @@ func (p *publisher) checkConstant() error {
 		}
 		p.candidate.WorseThanNull = true
 		if last.Version > 0 && !last.WorseThanNull {
-			finding, _, _ := strings.Cut(w.Message, ": ") // the advice follows
-			return fmt.Errorf("unlike with version %d, %s", last.Version, finding)
+			return errors.New(faultUnlike(last.Version, w))
 		}
 	}
 	return nil
