@@ -24,15 +24,18 @@ import (
 )
 
 // takePeriodic begins a checkpoint if one is due, at a version no later than target, the round at which the workers
-// will next halt. If the job was asked to stop and its final checkpoint has ended, it stops the job. reached is a
-// version that the workers have computed although no range may have it yet, or 0.
-func (b *checkpointer) takePeriodic(target param.Round, reached param.Version) {
+// will next halt. If the job was asked to stop and its final checkpoint has ended, it stops the job. steps is zero
+// unless the worker takes many steps in a round.
+func (b *checkpointer) takePeriodic(target param.Round, steps stepProgress) {
 	// A checkpoint that was scheduled beyond the round at which the method has converged would never be written.
 	b.dropUnreachable(target)
+	if !b.mayAwaitRoundEnd() && b.running != nil && b.running.atRoundEnd && b.running.Version > b.earliest(steps) {
+		b.running = nil
+	}
 	if b.ranges.moving == nil && b.running == nil && !b.mayStop {
 		due := b.phase == Training && (b.now.Sub(b.lastEnded) >= b.interval() || b.urgent())
 		if b.offReason == "" && !b.inTrial() && (b.stopReason != "" || due) {
-			b.begin(reached, param.Version(target))
+			b.begin(steps, param.Version(target))
 		}
 	}
 	if b.mayStop {
@@ -58,16 +61,31 @@ func (b *checkpointer) interval() time.Duration {
 	return min(max(every, costFactor*b.lastDuration), longestPause)
 }
 
-// begin starts a checkpoint at a version that no range has reached yet, at least reached and at most until. It does
-// nothing if there is nothing new to save.
-func (b *checkpointer) begin(reached, until param.Version) {
-	ahead := max(b.ranges.newest(), reached)
+// mayAwaitRoundEnd reports whether a checkpoint may wait for the end of a round of many steps. Ending that early would
+// move all its parameters twice. But a job that stops is in a hurry, and an interval that the user has set is kept.
+func (b *checkpointer) mayAwaitRoundEnd() bool {
+	return b.job.IntervalAdapts() && b.stopReason == "" && !b.urgent()
+}
+
+// earliest returns the first version that no range or worker will have passed when an order arrives.
+func (b *checkpointer) earliest(steps stepProgress) param.Version {
+	return max(b.ranges.newest(), steps.computed) + param.Version(b.lead())
+}
+
+// begin starts a checkpoint at a version that no range has reached yet, and at most until. It does nothing if there is
+// nothing new to save.
+func (b *checkpointer) begin(steps stepProgress, until param.Version) {
 	last := b.newest()
-	if ahead == 0 { // there is nothing to keep yet
+	if b.ranges.newest() == 0 && steps.computed == 0 { // there is nothing to keep yet
 		b.endPending()
 		return
 	}
-	version := min(ahead+param.Version(b.lead()), until)
+	version := min(b.earliest(steps), until)
+	end := slices.IndexFunc(steps.roundEnds, func(end param.Version) bool { return version <= end && end <= until })
+	atRoundEnd := end >= 0 && b.mayAwaitRoundEnd()
+	if atRoundEnd {
+		version = steps.roundEnds[end]
+	}
 	// If the last checkpoint has this version already, it counts as taken now. The next one is due an interval after
 	// lastEnded, and the status shows the time since savedUntil as unsaved work.
 	if last != nil && last.Version >= version {
@@ -77,6 +95,7 @@ func (b *checkpointer) begin(reached, until param.Version) {
 		return
 	}
 	b.beginAt(version)
+	b.running.atRoundEnd = atRoundEnd
 }
 
 // beginAt starts a checkpoint at a given version. The number in its directory's name is padded, so that names sort by

@@ -96,6 +96,8 @@ type pendingCheckpoint struct {
 	began time.Time
 	// reached is when all ranges were first known to be at the version, and zero before.
 	reached time.Time
+	// atRoundEnd says that the version is the planned end of a round of many steps.
+	atRoundEnd bool
 	// committing says that all parts are written, and the manifest is being written.
 	committing bool
 }

@@ -113,12 +113,25 @@ func (c *workerSet) furthestRound() param.Round {
 	return round
 }
 
-// computedVersion returns the version that the step in progress will make, or 0 before any step is done.
-func (c *workerSet) computedVersion() param.Version {
+// stepProgress is how far a worker is that takes many steps in a round. The ranges lag behind it.
+type stepProgress struct {
+	// computed is the version that the step in progress will make, or 0 before any step is done.
+	computed param.Version
+	// roundEnds has the versions at which its planned rounds end, in order.
+	roundEnds []param.Version
+}
+
+// stepProgress returns that of the only worker.
+func (c *workerSet) stepProgress() (p stepProgress) {
 	if round := c.furthestRound(); round > 0 {
-		return param.Version(round + 1)
+		p.computed = param.Version(round + 1)
 	}
-	return 0
+	for _, w := range c.all {
+		if w.hosted() {
+			p.roundEnds = []param.Version{w.status.RoundEnd, w.status.NextRoundEnd}
+		}
+	}
+	return p
 }
 
 // postponeCut moves a cut that some worker had passed when it got the order, or at which the model is much worse than

@@ -11,8 +11,8 @@ import (
 )
 
 // startOnGPUs returns a job for a GPU with a server, and with trainers that have so many GPUs. Other jobs take taken.
-func startOnGPUs(t *testing.T, gpus, taken map[param.NodeID]int) *fixture {
-	j := parse(t, "run.workers=1")
+func startOnGPUs(t *testing.T, gpus, taken map[param.NodeID]int, keys ...string) *fixture {
+	j := parse(t, append(keys, "run.workers=1")...)
 	j.Model.Torch, j.Model.Device = "model.py:Net", job.CUDA
 	f := newFixture(t, j, manifest(200, 1, 2))
 	f.SetOtherLoad(func(n param.NodeID) NodeLoad { return NodeLoad{GPUs: taken[n]} })
@@ -58,5 +58,29 @@ func TestCheckpointEndsARoundOfSteps(t *testing.T) {
 	}
 	if !slices.ContainsFunc(f.sent, func(o Order) bool { return len(o.Release) == 1 && o.Release[0].Until == 10 }) {
 		t.Error("the worker is not told to end its round there")
+	}
+}
+
+func TestDefaultCheckpointAwaitsTheEndOfARound(t *testing.T) {
+	for step, want := range map[param.Round]param.Version{2: 8, 8: 12} {
+		f := startOnGPUs(t, map[param.NodeID]int{"t1": 1}, nil, "run.checkpoint.every=null")
+		f.run(Training)
+		f.settle()
+		w := f.workers.all[0]
+		for tick := range uint64(31) {
+			status := WorkerStatus{Term: w.term, Round: step, RoundEnd: 8, NextRoundEnd: 12, Ticks: tick}
+			f.Step(f.now, w.node, NodeProgress{Workers: []WorkerStatus{status}})
+			f.pass(time.Second)
+		}
+		releases := func(o Order) bool { return len(o.Release) > 0 }
+		if running := f.checkpoints.running; running == nil || running.Version != want || slices.ContainsFunc(f.sent, releases) {
+			t.Fatalf("in step %d the checkpoint is %+v, want version %d without a release", step, running, want)
+		}
+
+		f.Stop(f.now, "stopped")
+		f.route()
+		if running := f.checkpoints.running; running.Version != param.Version(step+1) || !slices.ContainsFunc(f.sent, releases) {
+			t.Errorf("a job that stops in step %d waits for the checkpoint %+v", step, running)
+		}
 	}
 }

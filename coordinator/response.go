@@ -243,6 +243,8 @@ type WorkerStatus struct {
 	Term param.Term
 	// Round is the one that it is working on.
 	Round param.Round
+	// RoundEnd and NextRoundEnd are the versions that its next two pushes will make, if each has many steps, or else 0.
+	RoundEnd, NextRoundEnd param.Version
 	// Waiting says that it waits for the servers or for other workers, so it is not stalled.
 	Waiting bool
 	// Ticks increases while the worker is active, also within a round. Only its changes matter.

@@ -95,17 +95,17 @@ func (t *trainingWorkflow) advance() {
 // whileIdle takes the checkpoints, which fall due by the clock alone.
 func (t *trainingWorkflow) whileIdle() { t.takeCheckpoints() }
 
-// takeCheckpoints begins a checkpoint if one is due. A worker that takes many steps in a round would skip its version,
-// so it is released there. It then goes on under a new term, while the checkpoint is written.
+// takeCheckpoints begins a checkpoint if one is due. A worker that takes many steps in a round would skip a version
+// within one, so it is released there. It then goes on under a new term, while the checkpoint is written.
 func (t *trainingWorkflow) takeCheckpoints() {
 	b := t.checkpoints
 	if !t.job.StepsOnWorker() {
-		b.takePeriodic(t.nextHalt(), 0)
+		b.takePeriodic(t.nextHalt(), stepProgress{})
 		return
 	}
 	running := b.running
-	b.takePeriodic(t.nextHalt(), t.workers.computedVersion())
-	if b.running != nil && b.running != running {
+	b.takePeriodic(t.nextHalt(), t.workers.stepProgress())
+	if b.running != nil && b.running != running && !b.running.atRoundEnd {
 		t.workers.releaseAt(param.Round(b.running.Version))
 	}
 }

@@ -110,6 +110,8 @@ type WorkerStatus struct {
 	Term param.Term
 	// Round is the round that it is in.
 	Round param.Round
+	// RoundEnd and NextRoundEnd are the versions that a Stepper's current round and the one after it will make.
+	RoundEnd, NextRoundEnd param.Version
 	// Waiting says that it waits for the servers or for other workers, so it is not stalled.
 	Waiting bool
 	// Ticks counts its activity. The value has no unit: any change shows progress within a round.
@@ -193,11 +195,13 @@ type activeWorker struct {
 	leaveAt atomic.Uint64
 
 	// These are the fields of WorkerStatus with the same names. busy is in nanoseconds.
-	round   atomic.Uint64
-	ticks   atomic.Uint64
-	loaded  atomic.Int64
-	waiting atomic.Bool
-	busy    atomic.Int64
+	round        atomic.Uint64
+	roundEnd     atomic.Uint64
+	nextRoundEnd atomic.Uint64
+	ticks        atomic.Uint64
+	loaded       atomic.Int64
+	waiting      atomic.Bool
+	busy         atomic.Int64
 
 	// clock accounts for the worker's time.
 	clock phaseTimer
@@ -354,6 +358,9 @@ func (h *Host) Status() []WorkerStatus {
 			Loaded:  r.loaded.Load(),
 			Spent:   r.clock.total(),
 			Busy:    time.Duration(r.busy.Load()),
+
+			RoundEnd:     param.Version(r.roundEnd.Load()),
+			NextRoundEnd: param.Version(r.nextRoundEnd.Load()),
 		})
 	}
 	return out

@@ -134,6 +134,8 @@ func (s *stepLoop) endOfRound(first param.Round) param.Round {
 // returns that, or nil if there is none or the worker is to leave.
 func (s *stepLoop) computeBeside(ctx context.Context, finished, current *preparedRound) (next *preparedRound, err error) {
 	end := s.endOfRound(current.end)
+	s.assignment.roundEnd.Store(uint64(current.end))
+	s.assignment.nextRoundEnd.Store(uint64(end))
 	group, ctx := panics.WithContext(ctx)
 	s.overlapped.Store(true)
 	group.Go(func() error {

@@ -177,6 +177,9 @@ func decodeWorker(w *parleyv1.WorkerStatus) coordinator.WorkerStatus {
 		Spent:   rpc.FromSpent(w.GetSpent()),
 		Busy:    time.Duration(w.GetBusy()),
 		Loaded:  w.GetLoaded(),
+
+		RoundEnd:     param.Version(w.GetRoundEnd()),
+		NextRoundEnd: param.Version(w.GetNextRoundEnd()),
 	}
 }
 

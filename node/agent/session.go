@@ -190,7 +190,7 @@ func (s *session) heartbeat(sequence uint64, idle bool) *parleyv1.Heartbeat {
 		for _, x := range workers {
 			h.Workers = append(h.Workers, &parleyv1.WorkerStatus{Job: string(w.id), Worker: uint32(x.Worker), Term: uint64(x.Term),
 				Round: uint64(x.Round), Waiting: x.Waiting, Ticks: x.Ticks, Spent: rpc.Spent(x.Spent),
-				Busy: int64(x.Busy), Loaded: x.Loaded})
+				Busy: int64(x.Busy), Loaded: x.Loaded, RoundEnd: uint64(x.RoundEnd), NextRoundEnd: uint64(x.NextRoundEnd)})
 		}
 	}
 	return h

@@ -1218,9 +1218,11 @@ type WorkerStatus struct {
 	Round         uint64                 `protobuf:"varint,4,opt,name=round,proto3" json:"round,omitempty"`
 	Waiting       bool                   `protobuf:"varint,5,opt,name=waiting,proto3" json:"waiting,omitempty"`
 	Ticks         uint64                 `protobuf:"varint,6,opt,name=ticks,proto3" json:"ticks,omitempty"`
-	Spent         *Spent                 `protobuf:"bytes,7,opt,name=spent,proto3" json:"spent,omitempty"`    // under this term
-	Busy          int64                  `protobuf:"varint,8,opt,name=busy,proto3" json:"busy,omitempty"`     // nanoseconds: see coordinator.WorkerStatus
-	Loaded        int64                  `protobuf:"varint,9,opt,name=loaded,proto3" json:"loaded,omitempty"` // rows that it has loaded under this term
+	Spent         *Spent                 `protobuf:"bytes,7,opt,name=spent,proto3" json:"spent,omitempty"`                         // under this term
+	Busy          int64                  `protobuf:"varint,8,opt,name=busy,proto3" json:"busy,omitempty"`                          // nanoseconds: see coordinator.WorkerStatus
+	Loaded        int64                  `protobuf:"varint,9,opt,name=loaded,proto3" json:"loaded,omitempty"`                      // rows that it has loaded under this term
+	RoundEnd      uint64                 `protobuf:"varint,10,opt,name=round_end,json=roundEnd,proto3" json:"round_end,omitempty"` // see coordinator.WorkerStatus
+	NextRoundEnd  uint64                 `protobuf:"varint,11,opt,name=next_round_end,json=nextRoundEnd,proto3" json:"next_round_end,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1314,6 +1316,20 @@ func (x *WorkerStatus) GetBusy() int64 {
 func (x *WorkerStatus) GetLoaded() int64 {
 	if x != nil {
 		return x.Loaded
+	}
+	return 0
+}
+
+func (x *WorkerStatus) GetRoundEnd() uint64 {
+	if x != nil {
+		return x.RoundEnd
+	}
+	return 0
+}
+
+func (x *WorkerStatus) GetNextRoundEnd() uint64 {
+	if x != nil {
+		return x.NextRoundEnd
 	}
 	return 0
 }
@@ -6199,7 +6215,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01B\a\n" +
 	"\x05_sentB\v\n" +
-	"\t_received\"\xe6\x01\n" +
+	"\t_received\"\xa9\x02\n" +
 	"\fWorkerStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
 	"\x06worker\x18\x02 \x01(\rR\x06worker\x12\x12\n" +
@@ -6209,7 +6225,10 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x05ticks\x18\x06 \x01(\x04R\x05ticks\x12&\n" +
 	"\x05spent\x18\a \x01(\v2\x10.parley.v1.SpentR\x05spent\x12\x12\n" +
 	"\x04busy\x18\b \x01(\x03R\x04busy\x12\x16\n" +
-	"\x06loaded\x18\t \x01(\x03R\x06loaded\"\xc8\x02\n" +
+	"\x06loaded\x18\t \x01(\x03R\x06loaded\x12\x1b\n" +
+	"\tround_end\x18\n" +
+	" \x01(\x04R\broundEnd\x12$\n" +
+	"\x0enext_round_end\x18\v \x01(\x04R\fnextRoundEnd\"\xc8\x02\n" +
 	"\vRangeStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05range\x18\x02 \x01(\rR\x05range\x12\x18\n" +
