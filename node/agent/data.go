@@ -158,7 +158,9 @@ func (w *jobData) openDataset(set string, source job.Source, j *job.Job, found *
 func trainingSource(j *job.Job, source job.Source) datashard.Source {
 	s := stage.DatasetSource(source, &j.Data)
 	s.Spec = datastats.SpecFor(j)
-	s.ReadOnce, s.ShortRuns = j.Method().ReadsOnce, j.Model.About().ShortRuns
+	// A user's own model is evaluated on a sample of its training rows, so one epoch is all that reads them.
+	s.ReadOnce = j.Method().ReadsOnce || j.Model.About().RunsCode && j.Run.Epochs == 1
+	s.ShortRuns = j.Model.About().ShortRuns
 	s.InOrder, s.ByRuns = readsInOrder(j) && j.Data.Text == nil, j.Model.About().Gradients && j.Data.Text == nil
 	return s
 }

@@ -37,4 +37,14 @@ func TestTrainingSource(t *testing.T) {
 			t.Errorf("%s: short runs %v, read once %v", model, s.ShortRuns, s.ReadOnce)
 		}
 	}
+	for epochs, want := range map[string]bool{"1": true, "2": false} {
+		text := "{data: {train: x.csv}, model: {kind: custom, torch: 'm.py:Net'}, run: {epochs: " + epochs + "}, output: o}"
+		j, err := job.Parse("job.yaml", []byte(text), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := trainingSource(j, j.Data.Train).ReadOnce; got != want {
+			t.Errorf("a module with %s epochs: read once %v", epochs, got)
+		}
+	}
 }
