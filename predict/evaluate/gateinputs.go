@@ -5,14 +5,17 @@ package evaluate
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"math"
+	"reflect"
 	"slices"
 
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/drift"
 	"parley/internal/feature"
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/storage/partition"
@@ -62,12 +65,26 @@ func newFiles(train *plan.Manifest, m *artifact.Model) (runs []fileRun) {
 	return runs
 }
 
+// lastLearnedFile returns the last file with rows that a model was trained on, if the data still has one.
+func lastLearnedFile(train *plan.Manifest, m *artifact.Model) (run fileRun, found bool) {
+	var row int64
+	for i, f := range train.Files {
+		isListed := len(train.Files)-i <= plan.MostTrainedFiles
+		if f.Rows > 0 && isListed && slices.Contains(m.TrainedFiles, f.Fingerprint()) {
+			run = fileRun{first: i, end: i + 1, rows: offline.Unit{First: row, Rows: f.Rows}}
+		}
+		row += f.Rows
+	}
+	return run, run.end > 0
+}
+
 // inputSample has the values of some rows, as the current version reads them.
 type inputSample struct {
 	rows    int64
 	bad     int64
 	numbers map[string][]float64
 	lacking map[string]int64 // as in offline.Batch
+	labels  []float64        // are all alike unless Gate.comparesLabels
 }
 
 func newInputSample() *inputSample {
@@ -100,6 +117,11 @@ func (s *inputSample) add(b *offline.Batch) error {
 	for name, n := range b.Lacking {
 		s.lacking[name] += n
 	}
+	for row, label := range b.Features.Labels {
+		if b.BadRow(row) == nil {
+			s.labels = append(s.labels, float64(label))
+		}
+	}
 	for _, in := range b.Inputs {
 		if in.Type != "number" {
 			continue
@@ -115,21 +137,26 @@ func (s *inputSample) add(b *offline.Batch) error {
 }
 
 // change says what has happened to an input, or returns "". column is its histogram in training, or the zero value.
-func (s *inputSample) change(in feature.Input, column *drift.Column) string {
+// earlier is the sample of a file that the current version has learned.
+func (s *inputSample) change(in feature.Input, column *drift.Column, earlier *inputSample) string {
 	if s.rows-s.bad >= minEmptyRows && s.lacking[in.Name] == s.rows && !in.Rare && column.IsRarelyMissing() {
 		return "is empty"
 	}
-	return column.ChangeOfUnit(s.numbers[in.Name])
+	return column.ChangeOfUnit(s.numbers[in.Name], earlier.numbers[in.Name])
 }
 
-// changedInputs describes each input of both models that is empty in some new rows, or has another unit there. The
-// column of data.split.time is not among them, since it is meant to move on.
+// changedInputs describes each input of both models that is empty in some new rows, or has another unit there, and
+// likewise the label. The column of data.split.time is not among them, since it is meant to move on.
 func (g Gate) changedInputs(ctx context.Context) (map[string]string, error) {
 	inputs, err := g.commonInputs()
-	if err != nil || len(inputs) == 0 {
+	if err != nil || len(inputs) == 0 && !g.comparesLabels() {
 		return nil, err
 	}
 	samples, err := g.sampleNewRows(ctx)
+	earlier := newInputSample()
+	if run, found := lastLearnedFile(g.Manifest, g.Current.Stored); found && err == nil && len(samples) > 0 {
+		err = g.sampleFiles(ctx, run, earlier)
+	}
 	if param.KindOf(err) == param.Invalid { // the current version cannot read them, which the comparison reports
 		return nil, nil
 	}
@@ -145,14 +172,40 @@ func (g Gate) changedInputs(ctx context.Context) (map[string]string, error) {
 	}
 	changed := map[string]string{}
 	for _, place := range slices.Sorted(maps.Keys(samples)) {
-		for _, in := range inputs {
-			change := samples[place].change(in, new(columns[in.Name]))
-			if change != "" && changed[in.Name] == "" {
-				changed[in.Name] = "in " + place + " it " + change
+		note := func(column, change string) {
+			if change != "" && changed[column] == "" {
+				changed[column] = "in " + place + " it " + change
 			}
+		}
+		for _, in := range inputs {
+			note(in.Name, samples[place].change(in, new(columns[in.Name]), earlier))
+		}
+		if g.comparesLabels() {
+			note(g.labelName(), g.changeOfLabels(samples[place].labels, earlier.labels))
 		}
 	}
 	return changed, nil
+}
+
+// comparesLabels reports whether both models have the same label for each row.
+func (g Gate) comparesLabels() bool {
+	own, other := g.Candidate.Job, g.Current.Job
+	return own.MeasuresSignal() && other.MeasuresSignal() && reflect.DeepEqual(own.Data.Label, other.Data.Label)
+}
+
+// labelName returns the name of the label's column, if the job has given it.
+func (g Gate) labelName() string {
+	if label := g.Current.Job.Data.Label; label != nil && label.Column != "" {
+		return label.Column
+	}
+	return "label"
+}
+
+// changeOfLabels is drift.ChangeOfLabels for labels as the current version reads them.
+func (g Gate) changeOfLabels(labels, earlier []float64) string {
+	m := g.Current.Stored
+	original := func(label float64) float64 { return label + m.LabelOffset }
+	return drift.ChangeOfLabels(buffer.Map(labels, original), buffer.Map(earlier, original), len(m.Labels) == 0)
 }
 
 // commonInputs returns the inputs that changedInputs checks.
@@ -196,7 +249,7 @@ func (g Gate) sampleNewRows(ctx context.Context) (map[string]*inputSample, error
 	if folds := g.Manifest.Folds; g.Holdout == nil || folds == nil || !folds.ByTime() || rows < 2*folds.HoldoutRows {
 		return samples, nil
 	}
-	d, err := offline.Reread(ctx, g.Current.Stored, inputsOnly, g.Train, g.Holdout)
+	d, err := offline.Reread(ctx, g.Current.Stored, g.sampleInput(), g.Train, g.Holdout)
 	if param.KindOf(err) == param.Invalid { // its files lack a column, which their own sample shows
 		return samples, nil
 	}
@@ -209,20 +262,47 @@ func (g Gate) sampleNewRows(ctx context.Context) (map[string]*inputSample, error
 	return samples, readSpread(ctx, d, offline.Unit{Rows: d.Rows}, sampledRows, latest.add)
 }
 
-// inputsOnly reads the parsed inputs of rows, without their labels.
-var inputsOnly = offline.Input{Evaluation: true}
+// sampleInput reads the parsed inputs of rows, and their labels if these are compared.
+func (g Gate) sampleInput() offline.Input {
+	return offline.Input{Evaluation: true, Labeled: g.comparesLabels()}
+}
 
 func (g Gate) sampleFiles(ctx context.Context, run fileRun, into *inputSample) error {
 	rows := offline.Unit{Rows: run.rows.Rows}
-	d, err := offline.RereadFiles(ctx, g.Current.Stored, inputsOnly, g.Train, run.first, run.end)
+	d, err := offline.RereadFiles(ctx, g.Current.Stored, g.sampleInput(), g.Train, run.first, run.end)
 	if param.KindOf(err) == param.Invalid { // these files may lack a column. Among the others, its cells are missing.
 		rows = run.rows
-		d, err = offline.RereadFiles(ctx, g.Current.Stored, inputsOnly, g.Train, 0, g.Train.Files())
+		d, err = offline.RereadFiles(ctx, g.Current.Stored, g.sampleInput(), g.Train, 0, g.Train.Files())
 	}
 	if err != nil {
 		return err
 	}
 	defer d.Close()
 	rows.Rows = min(rows.Rows, d.Rows-rows.First)
-	return readSpread(ctx, d, rows, sampledRows, into.add)
+	if err := readSpread(ctx, d, rows, sampledRows, into.add); err != nil || !g.comparesLabels() {
+		return err
+	}
+	return into.addOtherLabel(ctx, d, rows)
+}
+
+// addOtherLabel searches all rows for a second label if the sample has only one, as it may of a file sorted by them.
+func (s *inputSample) addOtherLabel(ctx context.Context, d *offline.Dataset, rows offline.Unit) error {
+	isOther := func(label float64) bool { return label != s.labels[0] }
+	if len(s.labels) == 0 || rows.Rows <= sampledRows || slices.ContainsFunc(s.labels, isOther) {
+		return nil
+	}
+	found := errors.New("found")
+	err := readSpread(ctx, d, rows, rows.Rows, func(b *offline.Batch) error {
+		for row, label := range b.Features.Labels {
+			if isOther(float64(label)) && b.BadRow(row) == nil {
+				s.labels = append(s.labels, float64(label))
+				return found
+			}
+		}
+		return nil
+	})
+	if errors.Is(err, found) {
+		return nil
+	}
+	return err
 }

@@ -221,6 +221,23 @@ func TestChangedInputs(t *testing.T) {
 	}
 }
 
+// TestConstantLabels: a day whose labels have not arrived rejects the model.
+func TestConstantLabels(t *testing.T) {
+	t.Parallel()
+	l := newDailyLake(t, 1, 2, 3)
+	l.train(exitDone, "")
+	l.add(4, "part", 2)
+	const newest = "lake/dt=2026-03-04/part.csv"
+	l.write(newest, strings.ReplaceAll(l.read(newest), ",1\n", ",0\n"))
+	l.train(exitUnmet, "the same value in all rows", "run.publish.require=rows>0")
+
+	// A sample of this file has no positive label.
+	l.write(newest, l.read(newest)+strings.Repeat(strings.TrimPrefix(l.read(newest), "at,x,c,y\n"), 100)+"2026-03-04 23:59:00,1,a,1\n")
+	if o := l.run("train", "job.yaml"); strings.Contains(o.stderr, "looks broken") {
+		t.Errorf("a file that is sorted by its labels:\n%s", o.stderr)
+	}
+}
+
 // TestLaterTimesAreNoChangedInputs: the newest day lies beyond the times of every earlier version.
 func TestLaterTimesAreNoChangedInputs(t *testing.T) {
 	t.Parallel()

@@ -34,6 +34,15 @@ func (d *deciles) median() float64    { return d[4] }
 func (d *deciles) high() float64      { return d[8] }
 func (d *deciles) magnitude() float64 { return max(-d.low(), d.high()) }
 
+// decilesOf returns those of some values, which it sorts.
+func decilesOf(values []float64) (d deciles) {
+	slices.Sort(values)
+	for i := range d {
+		d[i] = values[(i+1)*len(values)/10]
+	}
+	return d
+}
+
 // varies reports whether most deciles differ, unlike those of a flag, a month or a column that is mostly 0.
 func (d deciles) varies() bool { return len(slices.Compact(d[:])) >= 5 }
 
@@ -59,23 +68,58 @@ func (c *Column) IsRarelyMissing() bool {
 }
 
 // ChangeOfUnit says how a sample of new values shows that a numeric column has another unit than in training, or returns
-// "". It sorts the values.
-func (c *Column) ChangeOfUnit(values []float64) string {
+// "". earlier is a sample of one file of the training data, or nil. It sorts both.
+func (c *Column) ChangeOfUnit(values, earlier []float64) string {
 	if c.Type != "number" || len(c.Edges) == 0 || len(values) < minUnitRows {
 		return ""
 	}
-	slices.Sort(values)
-	var now deciles
-	for i := range now {
-		now[i] = values[(i+1)*len(values)/10]
-	}
+	now := decilesOf(values)
 	was := c.deciles()
-	isZeroed := values[0] == 0 && values[len(values)-1] == 0 && was.varies() && was.low() > 0
-	isScaled := len(values) >= minShapeRows && isRescaled(&was, &now)
-	if !isZeroed && !isScaled && !isFar(&was, &now) {
+	isFilled := values[0] == values[len(values)-1] && isFiller(values[0], &was, earlier)
+	isConverted := len(values) >= minShapeRows && (isRescaled(&was, &now) || isOtherDegrees(&was, &now))
+	if !isFilled && !isConverted && !isFar(&was, &now) {
 		return ""
 	}
+	return describeChange(&was, &now)
+}
+
+func describeChange(was, now *deciles) string {
 	return fmt.Sprintf("is mostly from %.4g to %.4g, and was from %.4g to %.4g", now.low(), now.high(), was.low(), was.high())
+}
+
+// isFiller reports whether the only value of the new rows has replaced the real ones, as 0 or -999 do. A column that
+// describes a whole day has one value too, but then it does not vary within an earlier file.
+func isFiller(value float64, was *deciles, earlier []float64) bool {
+	if !was.varies() || was.low() <= value && value <= was.high() {
+		return false
+	}
+	return value == 0 && was.low() > 0 || len(earlier) >= minUnitRows && decilesOf(earlier).varies()
+}
+
+// ChangeOfLabels says how a sample of new labels shows that they are broken, or returns "". earlier is a sample of one
+// file of the training data, and isNumber says that the labels are no classes. It sorts both. Real labels follow seasons
+// and sales, so only a single value or another order of magnitude counts.
+func ChangeOfLabels(labels, earlier []float64, isNumber bool) string {
+	// If so many other labels were to be expected, and were seen in the earlier file, their absence is no chance.
+	const leastExpected, leastSeen = 30, 10
+	if min(len(labels), len(earlier)) < minUnitRows {
+		return ""
+	}
+	now := decilesOf(labels)
+	was := decilesOf(earlier)
+	if labels[0] == labels[len(labels)-1] {
+		others := len(slices.DeleteFunc(slices.Clone(earlier), func(label float64) bool { return label == labels[0] }))
+		hasVaried := earlier[0] != earlier[len(earlier)-1]
+		if hasVaried && others >= leastSeen && others*len(labels) >= leastExpected*len(earlier) {
+			return "has the same value in all rows"
+		}
+		return ""
+	}
+	if isNumber && was.varies() && now.varies() &&
+		max(now.magnitude()/was.magnitude(), was.magnitude()/now.magnitude()) >= grossFactor {
+		return describeChange(&was, &now)
+	}
+	return ""
 }
 
 // isFar reports whether the values have another order of magnitude, or lie far beside the earlier ones.
@@ -121,9 +165,24 @@ func isRescaled(was, now *deciles) bool {
 	} else if was.low() > 0 && (ratios[0]*ratioError < factor || ratios[len(ratios)-1] > factor*ratioError) {
 		return false
 	}
+	return converts(was, now, tolerance, func(x float64) float64 { return x / factor })
+}
+
+// isOtherDegrees reports whether the new deciles are the earlier ones in Fahrenheit for Celsius, or the reverse. No other
+// common units differ by both a factor and a shift.
+func isOtherDegrees(was, now *deciles) bool {
+	const tolerance = 0.5
+	toCelsius := func(x float64) float64 { return (x - 32) / 1.8 }
+	toFahrenheit := func(x float64) float64 { return float64(1.8*x) + 32 }
+	return was.varies() && (converts(was, now, tolerance, toCelsius) || converts(was, now, tolerance, toFahrenheit))
+}
+
+// converts reports whether a function takes each new decile back to its earlier value. tolerance is a share of the
+// distance to the next decile.
+func converts(was, now *deciles, tolerance float64, back func(float64) float64) bool {
 	steps := slices.Compact(slices.Clone(was[:]))
 	for i, x := range was {
-		off := now[i]/factor - x
+		off := back(now[i]) - x
 		step := slices.Index(steps, x)
 		if off < 0 {
 			step--

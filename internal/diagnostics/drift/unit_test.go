@@ -43,6 +43,10 @@ func TestChangeOfUnit(t *testing.T) {
 		{"kilograms for pounds", normal(160, 30), normal(72.6, 13.6), 2000, true},
 		{"tenths", amounts(1), amounts(10), 300, true},
 		{"kelvins", normal(10, 8), normal(283, 8), 30, true},
+		{"degrees Fahrenheit", normal(15, 8), normal(59, 14.4), 2000, true},
+		{"degrees Celsius", normal(59, 14.4), normal(15, 8), 2000, true},
+		{"a code for missing values", normal(40, 8), integers(-999, 1), 30, true},
+		{"a default value", normal(40, 8), integers(1, 1), 30, true},
 		{"zeros", normal(40, 8), zero, 30, true},
 		{"the same", amounts(1), amounts(1), 2000, false},
 		{"inflation", amounts(1), amounts(1.2), 2000, false},
@@ -56,7 +60,11 @@ func TestChangeOfUnit(t *testing.T) {
 	} {
 		column := numberColumn(slices.Sorted(slices.Values(draw(c.was, 5000))), 0)
 		column.Type = "number"
-		if got := column.ChangeOfUnit(draw(c.now, c.rows)); (got != "") != c.changed {
+		earlier := draw(c.was, 500)
+		if c.name == "the next year" { // each file has one day
+			earlier = draw(integers(365, 1), 500)
+		}
+		if got := column.ChangeOfUnit(draw(c.now, c.rows), earlier); (got != "") != c.changed {
 			t.Errorf("%s: got %q", c.name, got)
 		}
 	}
@@ -67,5 +75,39 @@ func TestWindyMonthIsNoOtherUnit(t *testing.T) {
 	now := deciles{1.79, 3.13, 4.47, 6.7, 10, 18.3, 33, 66, 147}
 	if isRescaled(&was, &now) {
 		t.Error("the wind has another unit")
+	}
+}
+
+func TestChangeOfLabels(t *testing.T) {
+	classes := func(rows, positive int) []float64 {
+		return append(make([]float64, rows-positive), slices.Repeat([]float64{1}, positive)...)
+	}
+	amounts := func(factor float64) (all []float64) {
+		for i := range 100 {
+			all = append(all, factor*float64(i))
+		}
+		return all
+	}
+	for _, c := range []struct {
+		name              string
+		earlier, now      []float64
+		isNumber, changed bool
+	}{
+		{"labels that have not arrived", classes(1000, 100), classes(1000, 0), false, true},
+		{"only positive labels", classes(1000, 100), classes(50, 50), false, true},
+		{"zeros for amounts", amounts(1), amounts(0), true, true},
+		{"cents", amounts(1), amounts(100), true, true},
+		{"thousands", amounts(1000), amounts(1), true, true},
+		{"a day without fraud", classes(10000, 20), classes(1000, 0), false, false},
+		{"a share that rests on few rows", classes(40, 2), classes(10000, 0), false, false},
+		{"a file for each class", classes(1000, 0), classes(1000, 1000), false, false},
+		{"a calm day", classes(1000, 500), classes(1000, 1), false, false},
+		{"a sale", amounts(1), amounts(8), true, false},
+		{"other classes", amounts(1), amounts(100), false, false},
+		{"no earlier file", nil, classes(1000, 0), false, false},
+	} {
+		if got := ChangeOfLabels(c.now, c.earlier, c.isNumber); (got != "") != c.changed {
+			t.Errorf("%s: got %q", c.name, got)
+		}
 	}
 }
