@@ -36,6 +36,9 @@ func (h *Host) Evaluate(ctx context.Context, units []plan.Unit) error {
 		return h.evaluateWorkers(ctx, model, units)
 	}
 	h.buffers.Clear() // the evaluation and the saved model need the memory of the batches
+	if model, ok := h.config.Model.(ActivationSizer); ok {
+		model.DropActivations()
+	}
 	return h.evaluator.evaluateUnits(ctx, units)
 }
 

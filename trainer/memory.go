@@ -156,6 +156,8 @@ const (
 type ActivationSizer interface {
 	// ActivationBytes returns their memory for so many rows.
 	ActivationBytes(rows int) int64
+	// DropActivations leaves that memory to the garbage collector, until the next batch.
+	DropActivations()
 }
 
 // batchBytes returns the memory for learning from a batch with so many parameters and rows. A pulled float takes 4

@@ -14,20 +14,19 @@ import (
 	"unsafe"
 )
 
-// maxHugeHeap is the largest part of the heap that is backed by huge pages, on machines with at least four times as
-// much memory. Most jobs use less.
+// maxHugeHeap is the largest part of the heap that is backed by huge pages, in a process that may use four times as
+// much. Most jobs use less. A huge page is resident as a whole, so a heap of them takes more than Go counts.
 const maxHugeHeap = 1 << 30
 
 // useLargePages asks for transparent huge pages (2 MB) for the first part of the heap. With 4 KB pages, page faults
 // take up to a third of a short job, and more in virtual machines. Go has no setting for this, but the advice of
-// madvise stays in effect when the memory is freed and reused.
-func useLargePages() {
+// madvise stays in effect when the memory is freed and reused. limit is that of memory.Limit.
+func useLargePages(limit int64) {
 	const page = 2 << 20
-	var machine syscall.Sysinfo_t
-	if syscall.Sysinfo(&machine) != nil || hasLimit(syscall.RLIMIT_AS) || hasLimit(syscall.RLIMIT_DATA) || overcommitDisabled() {
+	if limit == 0 || hasLimit(syscall.RLIMIT_AS) || hasLimit(syscall.RLIMIT_DATA) || overcommitDisabled() {
 		return // the address space may be limited
 	}
-	size := min(maxHugeHeap, uint64(machine.Totalram)*uint64(machine.Unit)/4) &^ (page - 1)
+	size := min(maxHugeHeap, uint64(limit)/4) &^ (page - 1)
 	percent := debug.SetGCPercent(-1)
 	// Go zeroes an entire allocation if it begins in heap memory that was used before. The allocation used takes up
 	// that memory, so that reserve gets fresh pages, which are never touched and need no physical memory.

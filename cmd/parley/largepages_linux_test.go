@@ -29,7 +29,7 @@ func TestLargePages(t *testing.T) {
 	runtime.KeepAlive(used)
 	runtime.GC()
 	before := residentPages(t)
-	useLargePages()
+	useLargePages(4 * maxHugeHeap)
 	if grown := (residentPages(t) - before) * os.Getpagesize() >> 20; grown > 200 {
 		t.Errorf("it takes %d MB", grown)
 	}

@@ -2,4 +2,4 @@
 
 package main
 
-func useLargePages() {}
+func useLargePages(int64) {}

@@ -55,6 +55,13 @@ func (m *Model) ActivationBytes(rows int) (bytes int64) {
 	return bytes
 }
 
+// DropActivations implements trainer.ActivationSizer. An idle graph also refers to the parameters of its last batch.
+func (m *Model) DropActivations() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.graphs = nil
+}
+
 // graph takes an idle graph, or builds a new one if there is none.
 func (m *Model) graph() *graph {
 	m.mu.Lock()

@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"sync"
 	"testing"
+	"weak"
 
 	"gorgonia.org/gorgonia"
 
@@ -384,4 +386,20 @@ func BenchmarkLearn(b *testing.B) {
 
 func lossOf(name string) *objective.Objective {
 	return objective.Of(name).New(objective.Settings{PositiveLabel: 1, Power: 1.5, Quantile: 0.8})
+}
+
+func TestDropActivationsFreesTheParameters(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	s := settings()[0]
+	m := newModel(t, s)
+	_, b := draw(rng, 8, s.Layers[0], 3, 1, false)
+	state := parameters(rng, s)
+	learn(m, b, state)
+	memory := weak.Make(&state[0])
+	m.DropActivations()
+	runtime.GC()
+	if memory.Value() != nil {
+		t.Error("the model still holds the parameters of its last batch")
+	}
+	runtime.KeepAlive(m)
 }
