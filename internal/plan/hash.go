@@ -67,6 +67,10 @@ func writeString(h hash.Hash, text []byte) {
 	h.Write([]byte(`"`))
 }
 
+// firstRulesWithPartitions is the version of the training rules from which the hash covers the values that rows get
+// from their directories. The checkpoints of earlier versions have hashes without them.
+const firstRulesWithPartitions = 18
+
 func (p *Plan) hashedSettings() []byte {
 	model, wire := p.Job.Model, p.Job.Run.Wire
 	model.Init = ""      // a path: InitSHA256 stands for what is there
@@ -86,6 +90,10 @@ func (p *Plan) hashedSettings() []byte {
 	var refitted *job.Refitted // a second fit that takes nothing from the first is like any job without a holdout
 	if p.Job.ChosenEpochs() > 0 {
 		refitted = p.Job.Refitted
+	}
+	partitions := ""
+	if p.Job.Run.Rules >= firstRulesWithPartitions {
+		partitions = p.Train.PartitionsSHA256
 	}
 	return mustMarshal(struct {
 		Holdout      float64
@@ -113,12 +121,13 @@ func (p *Plan) hashedSettings() []byte {
 		Consecutive  bool          `json:",omitempty"`
 
 		StartingPoint *job.StartingPoint `json:",omitempty"`
+		Partitions    string             `json:",omitempty"`
 	}{
 		p.Job.Data.Holdout, p.Job.Data.Fold, model, p.Job.Optimizer,
 		p.Job.Run.Epochs, p.Job.Run.Batch, p.Job.Run.Workers, p.Job.Run.Seed, p.Job.Run.Consistency,
 		p.Job.Run.Staleness, p.Job.Run.Tolerance, wire, ranges, p.Job.Run.Stop,
 		ShardRows(p.Train.Rows), p.windowSize(), p.Job.Run.Rules, p.Job.Data.Split, p.Job.Data.NegativeRate, refitted, p.Job.Data.Group,
-		p.Job.Run.Cut, p.Job.Run.Consecutive, p.Job.StartingPoint.WithoutPaths(),
+		p.Job.Run.Cut, p.Job.Run.Consecutive, p.Job.StartingPoint.WithoutPaths(), partitions,
 	})
 }
 

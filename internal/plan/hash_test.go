@@ -5,6 +5,8 @@ import (
 	"crypto/sha256"
 	"runtime"
 	"testing"
+
+	"parley/internal/job"
 )
 
 // TestHashFor: a plan that For has made has the hash of a new one, and does not read the dictionaries again.
@@ -32,6 +34,19 @@ func TestHashInPieces(t *testing.T) {
 		writeString(h, text)
 		if want := sha256.Sum256(mustMarshal(string(text))); !bytes.Equal(h.Sum(nil), want[:]) {
 			t.Errorf("%q has another hash", part)
+		}
+	}
+}
+
+// TestHashOfPartitions: a checkpoint does not fit rows that have moved to another partition. Those of release 0.7.0, which
+// has the rules 17, keep their hash.
+func TestHashOfPartitions(t *testing.T) {
+	for rules, differs := range map[int]bool{17: false, job.RunRules: true} {
+		j, moved := newJob(2, 10, 0.1), manifest(100)
+		j.Run.Rules = rules
+		moved.PartitionsSHA256 = "abc"
+		if got := New(j, moved).Hash() != New(j, manifest(100)).Hash(); got != differs {
+			t.Errorf("rules %d: the hashes differ: %v", rules, got)
 		}
 	}
 }
