@@ -66,8 +66,13 @@ func (l *Listing) areEmpty(ctx context.Context, files []location.File) bool {
 	})
 }
 
-// warnOfEmptyPartitions returns the warning that some values of a key are left out of the window.
-func warnOfEmptyPartitions(path, key string, values []string) param.Warning {
-	return param.Warningf("missing_partitions", "%s: the files of %s=%s have no rows, so last_partitions passes over them: "+
-		"check the job that writes them, or exclude these with where", path, key, partition.Abbreviate(values))
+// warnOfEmptyPartitions adds the warning that some values of a key are left out of the window, if there are any.
+func (l *Listing) warnOfEmptyPartitions(key string, values []string) {
+	if len(values) == 0 {
+		return
+	}
+	slices.Sort(values)
+	l.partitions.warnings = append(l.partitions.warnings, param.Warningf("missing_partitions", "%s: the files of %s=%s have no "+
+		"rows, so last_partitions passes over them: check the job that writes them, or exclude these with where",
+		l.source.Path, key, partition.Abbreviate(values)))
 }

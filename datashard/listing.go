@@ -246,11 +246,19 @@ func (l *Listing) openLake(ctx context.Context, folder *laketable.Root) (_ []loc
 		return nil, err
 	}
 	// LastPartitions, if above 0, keeps only that many of the newest partitions.
+	var empty []string
+	if s.LastPartitions > 0 {
+		empty, err = l.lake.DropEmptyPartitions(ctx, s.LastPartitions)
+		if err != nil {
+			return nil, err
+		}
+	}
 	choice, gaps, err := l.lake.ChoosePartitions(s.LastPartitions)
 	if err != nil {
 		return nil, err
 	}
 	l.partitions = describePartitions(s.Path, choice, gaps)
+	l.warnOfEmptyPartitions(choice.Key, empty)
 	return location.OfTable(l.lake), nil
 }
 

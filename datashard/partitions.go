@@ -86,8 +86,7 @@ func (l *Listing) findFiles(ctx context.Context) (*laketable.Root, error) {
 		location.Close(l.files)
 	}
 	if len(empty) > 0 {
-		slices.Sort(empty)
-		l.partitions.warnings = append(l.partitions.warnings, warnOfEmptyPartitions(s.Path, l.Window().Key, empty))
+		l.warnOfEmptyPartitions(l.Window().Key, empty)
 	}
 	return nil, nil
 }

@@ -148,6 +148,25 @@ func TestEmptyPartitionInTheWindow(t *testing.T) {
 	}
 }
 
+func TestEmptyPartitionOfATable(t *testing.T) {
+	const schema = `{"fields":[{"name":"y","type":"double"},{"name":"x","type":"double"},{"name":"day","type":"long"}]}`
+	log := fmt.Sprintf(`{"protocol":{"minReaderVersion":1}}`+"\n"+`{"metaData":{"schemaString":%q,"partitionColumns":["day"]}}`, schema)
+	dir := t.TempDir()
+	for i, f := range []struct{ day, rows int }{{1, 1}, {2, 2}, {3, 0}, {4, 0}, {4, 4}, {5, 0}} {
+		name := fmt.Sprint(i, ".parquet")
+		writeBelow(t, dir, name, parquetOf("x", f.rows))
+		log += fmt.Sprintf("\n"+`{"add":{"path":%q,"partitionValues":{"day":"%d"},"size":1,"dataChange":true}}`, name, f.day)
+	}
+	writeBelow(t, dir, "_delta_log/00000000000000000000.json", log)
+	m := describeSource(t, Source{Path: dir, LastPartitions: 2})
+	if m.Window.String() != "day=2..4" || m.Rows != 6 {
+		t.Errorf("the window is %v, with %d rows", m.Window, m.Rows)
+	}
+	if len(m.Warnings) != 1 || !strings.Contains(m.Warnings[0].Message, "the files of day=3, 5 have no rows") {
+		t.Errorf("the warnings are %v", m.Warnings)
+	}
+}
+
 func TestUnfinishedPartitions(t *testing.T) {
 	const rows, done = "y,x\n1,2\n", "dt=2026-03-01/_SUCCESS dt=2026-03-02/_SUCCESS "
 	for _, c := range []struct{ files, where, refusal string }{

@@ -7,8 +7,10 @@ import (
 	"strings"
 
 	"parley/datashard/connector/lake"
+	"parley/datashard/format/columnar"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
+	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/table"
@@ -109,6 +111,60 @@ func (t *Table) ChoosePartitions(last int) (c partition.Choice, gaps []partition
 	gaps = partition.NewSelector(partition.Rules{Where: t.query.Where}).Gaps(PathsOf(files))
 	gaps = slices.DeleteFunc(gaps, func(p partition.Path) bool { return exists.Has(p.Values[0]) })
 	return c, gaps, nil
+}
+
+// DropEmptyPartitions removes the partitions without rows that would be among the last ones, and returns their values.
+func (t *Table) DropEmptyPartitions(ctx context.Context, last int) (empty []string, err error) {
+	hasRows := map[string]bool{}
+	for {
+		window, parts := *t, *t.Table
+		window.Table = &parts
+		choice, _, err := window.ChoosePartitions(last)
+		if err != nil {
+			return nil, err
+		}
+		values := slices.DeleteFunc(choice.Values, func(value string) bool { return hasRows[value] })
+		if len(values) == 0 {
+			return empty, nil
+		}
+		found := make([]bool, len(values))
+		err = parallel.Try(ctx, len(values), func(ctx context.Context, i int) error {
+			found[i] = slices.ContainsFunc(parts.Parts, func(p lake.DataFile) bool {
+				return p.Partition == values[i] && t.hasRows(ctx, &p)
+			})
+			return context.Cause(ctx)
+		})
+		if err != nil {
+			return nil, err
+		}
+		for i, value := range values {
+			hasRows[value] = found[i]
+			if !found[i] {
+				empty = append(empty, value)
+				t.Parts = slices.DeleteFunc(t.Parts, func(p lake.DataFile) bool { return p.Partition == value })
+			}
+		}
+	}
+}
+
+// hasRows reports whether a data file has a row that is not deleted by its position. It reads the file's footer, since
+// the statistics in a Delta log are optional. A file that cannot be read counts as having rows, so the scan reports it.
+func (t *Table) hasRows(ctx context.Context, p *lake.DataFile) bool {
+	stored, err := t.Folder.Open(ctx, p.Path)
+	if err != nil {
+		return true
+	}
+	defer stored.Close() // read only
+	file, err := columnar.OpenParquet(stored, stored.Size(), stored.Name())
+	if err != nil {
+		return true
+	}
+	defer file.Close()
+	if p.Deletes == nil || file.Rows() == 0 {
+		return file.Rows() > 0
+	}
+	deletes, err := p.Deletes(ctx)
+	return err != nil || deletes.At == nil || deletes.At.GetCardinality() < uint64(file.Rows())
 }
 
 // ExplainNoRows adds the partitions of a table to the error that no row matches, if no data file can have one.
