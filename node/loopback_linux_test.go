@@ -108,6 +108,27 @@ func TestOtherUsersOnlyView(t *testing.T) {
 	}
 }
 
+func TestOtherUsersFetchNoModel(t *testing.T) {
+	needRoot(t)
+	c := (&testCluster{t: t, network: rpc.TCP{}}).start("coordinator,ps,trainer")
+	c.report(jobOf(t, dataset(t, 200), "run.epochs=1"), nil)
+	status, err := c.connect().Status(t.Context(), "")
+	noError(t, err)
+	fetch := func(network rpc.TCP) error {
+		conn, err := network.Dial(c.address, rpc.Control)
+		noError(t, err)
+		defer conn.Close()
+		pieces, err := parleyv1.NewModelsClient(conn).Fetch(t.Context(), &parleyv1.FetchRequest{Job: status.GetJobs()[0].GetJob()})
+		noError(t, err)
+		_, err = pieces.Recv()
+		return err
+	}
+	noError(t, fetch(rpc.TCP{}))
+	if err := fetch(rpc.TCP{Tunnel: dialAsNobody}); param.KindOf(err) != param.Denied {
+		t.Errorf("another user gets %v", err)
+	}
+}
+
 func TestNodeCallsNoOtherUser(t *testing.T) {
 	needRoot(t)
 	c := (&testCluster{t: t, network: rpc.TCP{}}).start("coordinator")

@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -163,8 +162,5 @@ func (r *tuning) writeBest(t *tune.Tuner) error {
 	if err != nil {
 		return err
 	}
-	if !bytes.Equal(text, job.HideSecrets(t.Job(), text)) {
-		return renameio.WriteFile(r.out, text, 0o600, renameio.WithStaticPermissions(0o600))
-	}
-	return renameio.WriteFile(r.out, text, 0o644)
+	return renameio.WriteFile(r.out, job.HideSecrets(t.Job(), text), 0o644)
 }

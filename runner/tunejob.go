@@ -97,5 +97,8 @@ func (r *tuning) trainCommandLine(baseline *job.Job) string {
 		}
 		line += " " + access.Quoted("output="+free)
 	}
+	for _, override := range job.RedactedOverrides(baseline) {
+		line += " " + access.Quoted(override)
+	}
 	return line + r.Cluster.Flags
 }

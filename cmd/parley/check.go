@@ -127,7 +127,7 @@ func (c *dataCheck) runTo(ctx context.Context, quarantine string) error {
 	}
 	err := access.CheckNotInput("--quarantine", quarantine, c.data.Train.Path, cmp.Or(c.data.Test, new(job.Source)).Path)
 	if err == nil {
-		err = checkReplaceable("--quarantine", quarantine, artifact.QuarantineStart)
+		err = checkReplaceable(ctx, "--quarantine", quarantine, beginsWith(artifact.QuarantineStart))
 	}
 	if err != nil {
 		return exit.With(exit.Usage, err)

@@ -140,10 +140,11 @@ func (o *profileOptions) profile(ctx context.Context, in *access.Input) (*survey
 			s.Places[i].File = in.Name
 		}
 	}
-	if !o.job { // a starter job needs the secrets of its address
-		s.Path = job.Shown(s.Path)
-		s.Catalog = job.Shown(s.Catalog)
+	if o.job && (job.Shown(s.Path) != s.Path || job.Shown(s.Catalog) != s.Catalog) {
+		warnf("the job has no secrets of the address: give it in full to parley train, which names the key")
 	}
+	s.Path = job.Shown(s.Path)
+	s.Catalog = job.Shown(s.Catalog)
 	if o.label != "" && (!o.job || s.Rows == 0) {
 		err = s.SetLabel(o.label)
 	}

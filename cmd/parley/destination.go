@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/google/renameio/v2"
 
@@ -157,21 +159,59 @@ type localFile struct{ *renameio.PendingFile }
 func (f localFile) Commit() error { return f.CloseAtomicallyReplace() }
 func (f localFile) Abort() error  { return f.Cleanup() }
 
-// checkReplaceable refuses the file of a flag if it exists, and its beginning does not match the pattern of those that
-// the flag writes.
-func checkReplaceable(flag, name, start string) error {
-	info, err := os.Stat(name)
-	if name == "" || err == nil && !info.Mode().IsRegular() {
-		return exit.Usagef("%s %s: not a regular file: choose another file", flag, name)
-	}
-	if err != nil || info.Size() == 0 {
+// checkReplaceable refuses the file or object of a flag if it exists, and has other content than the flag writes.
+func checkReplaceable(ctx context.Context, flag, name string, isOwn func(*io.SectionReader) bool) error {
+	file, size, err := openExisting(ctx, name)
+	switch {
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
 		return nil
+	case err != nil && strings.Contains(name, "://"): // the credentials may allow only writing, which reports its own errors
+		return nil
+	case err != nil:
+		return exit.Usagef("%s %s: %w: choose another file", flag, name, param.WithoutPath(err))
 	}
-	if !regexp.MustCompile(start).Match(datafile.Head(name)) {
-		return exit.Usagef("%s %s: Parley has not written this file, so it does not replace it: choose another file, "+
-			"or remove it", flag, name)
+	defer file.Close() // read only
+	if size > 0 && !isOwn(io.NewSectionReader(file, 0, size)) {
+		return exit.Usagef("%s %s: this is no earlier result of the command, so Parley does not replace it: choose another file, "+
+			"or remove it", flag, job.Shown(name))
 	}
 	return nil
+}
+
+type existingFile interface {
+	io.ReaderAt
+	io.Closer
+}
+
+// openExisting opens a regular file or an object, and returns its size. The error is fs.ErrNotExist if there is none.
+func openExisting(ctx context.Context, name string) (existingFile, int64, error) {
+	if !strings.Contains(name, "://") {
+		info, err := os.Stat(name)
+		if name == "" || err == nil && !info.Mode().IsRegular() {
+			err = errors.New("not a regular file")
+		}
+		if err != nil {
+			return nil, 0, err
+		}
+		file, err := os.Open(name)
+		return file, info.Size(), err
+	}
+	remote := source.New(source.Options{Waits: storage.ReportBackoff})
+	defer remote.Close() // this ends only idle connections
+	objects, err := remote.List(ctx, name)
+	if err != nil || len(objects) != 1 || objects[0].Name != name {
+		return nil, 0, cmp.Or(err, fs.ErrNotExist)
+	}
+	file, err := remote.Open(ctx, objects[0])
+	return file, objects[0].Size, err
+}
+
+// beginsWith returns the test whether the beginning of a file matches a pattern.
+func beginsWith(pattern string) func(*io.SectionReader) bool {
+	return func(file *io.SectionReader) bool {
+		head, _ := io.ReadAll(io.LimitReader(file, datafile.HeadBytes)) // what cannot be read does not match
+		return regexp.MustCompile(pattern).Match(head)
+	}
 }
 
 // checkNotOfModel refuses to replace the data that a model was trained on.
@@ -202,7 +242,7 @@ func createPage(name string, shown ...string) (pending, error) {
 	if err := scoring.CheckFile(access.SharedPath(name)); err != nil && name != "" {
 		return nil, fmt.Errorf("--html %w", err)
 	}
-	if err := checkReplaceable("--html", name, pageStart); err != nil {
+	if err := checkReplaceable(context.Background(), "--html", name, beginsWith(pageStart)); err != nil {
 		return nil, err
 	}
 	mode := fs.FileMode(0o644)

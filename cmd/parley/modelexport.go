@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -118,6 +119,9 @@ func exportModel(ctx context.Context, model string, format export.Format, out st
 		return format.Write(escapedOnTerminal(os.Stdout, false), m)
 	}
 	if err := checkNotOfModel(out, m); err != nil {
+		return err
+	}
+	if err := checkReplaceable(ctx, "--out", out, func(file *io.SectionReader) bool { return export.Wrote(file, m) }); err != nil {
 		return err
 	}
 	f, err := pendingFile(out, 0o644)

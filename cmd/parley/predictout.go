@@ -19,7 +19,6 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/param"
-	"parley/internal/storage/checkpoint"
 	"parley/node"
 	"parley/node/access"
 	"parley/node/exit"
@@ -130,16 +129,17 @@ func (f *scoreFlags) check() error {
 // score writes the output, and removes what it has begun if that fails.
 func (f *scoreFlags) score(c *cobra.Command, remote *node.Remote, model string, scorer *predict.Scorer) (result *scoring.Result, err error) {
 	ctx := c.Context()
-	open := remote.Checkpoints
-	if len(f.rows.Keep) > 0 && access.ModeOfCopy(f.rows.Path) == 0o600 {
-		open = func(dir string) (checkpoint.Store, error) {
-			store, err := remote.Checkpoints(dir)
-			return checkpoint.Private(store), err
-		}
-	}
-	out, err := scoring.NewOutput(access.SharedPath(f.out), f.Directory, open)
+	out, err := scoring.NewOutput(access.SharedPath(f.out), f.Directory, remote.Checkpoints)
 	if err != nil {
 		return nil, fmt.Errorf("--out: %w", err)
+	}
+	if err := f.checkEarlierFile(ctx, scorer); err != nil {
+		return nil, err
+	}
+	showsRows := len(f.rows.Keep) > 0 || f.Explain > 0 // explanations name the categories and words of each row
+	f.Private = showsRows && access.ModeOfCopy(f.rows.Path) == 0o600
+	if f.Private {
+		out.MakePrivate()
 	}
 	before, missing := os.Stat(f.out)
 	if f.task.cluster != "" {
@@ -160,6 +160,14 @@ func (f *scoreFlags) score(c *cobra.Command, remote *node.Remote, model string, 
 		}
 	}
 	return result, err
+}
+
+// checkEarlierFile refuses to replace a file that does not have the results of an earlier run.
+func (f *scoreFlags) checkEarlierFile(ctx context.Context, scorer *predict.Scorer) error {
+	if f.Directory || f.writesToPipe() {
+		return nil
+	}
+	return checkReplaceable(ctx, "--out", f.out, func(file *io.SectionReader) bool { return scoring.Wrote(file, scorer, f.Options) })
 }
 
 // wasWritten reports whether a path exists and has changed. before is nil if it did not exist.

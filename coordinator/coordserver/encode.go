@@ -78,6 +78,8 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 			Again:    o.End.Again,
 			Disowned: o.End.Disowned,
 			DonePlan: o.End.DonePlan,
+
+			ReleaseStaged: r.leavesStagedRows(),
 		}}
 	default:
 		r.encodePlacement(m, o)

@@ -95,6 +95,17 @@ func HideSecrets(j *Job, text []byte) []byte {
 	return text
 }
 
+// RedactedOverrides returns KEY=ADDRESS for each address of a job that HideSecrets changes, in its redacted form. These
+// are the overrides that a user must complete.
+func RedactedOverrides(j *Job) (overrides []string) {
+	for _, p := range j.addresses() {
+		if shown := Shown(*p.path); shown != *p.path {
+			overrides = append(overrides, p.key+"="+shown)
+		}
+	}
+	return overrides
+}
+
 // isRedacted reports whether Shown has removed something from a path.
 func isRedacted(path string) bool {
 	_, command := Command(path)

@@ -33,6 +33,7 @@ type jobData struct {
 	train, test *datashard.Scanner
 	secondFit   bool                  // of data.refit, which must not share the datasets of the first; set before they are opened
 	tables      [2]*plan.TableVersion // of train and test; nil for plain files
+	staged      sync.Map              // the data.stage of each dataset that is read from staged rows, by its path
 
 	tuning struct {
 		sync.Mutex                 // held while the sample is read, so that it is read once
@@ -140,6 +141,7 @@ func (w *jobData) openDataset(set string, source job.Source, j *job.Job, found *
 		}
 		if stage.Wrote(data.Stage, source.Path) { // by this node or another one
 			options.Permit = options.Permit.Also(source.Path)
+			w.staged.Store(source.Path, data.Stage)
 		}
 		if j.Task != nil {
 			s, err := w.taskSource(j, set == "test", source)
@@ -196,9 +198,23 @@ func (w *jobData) resolveTable(s job.Source, stageDir string) (*plan.TableVersio
 // stagedParts is how many parts the rows of a store are read in.
 const stagedParts = 8
 
+func (w *jobData) stagingArea(dir string) stage.Area {
+	config := &w.agent.config
+	return stage.Area{Dir: dir, Limit: config.StageLimit, Open: config.Checkpoints, Temp: config.DataDir}
+}
+
+// releaseStaged deletes the staged rows that the job has read, unless a later job can reuse them.
+func (w *jobData) releaseStaged() {
+	for path, dir := range w.staged.Range {
+		if w.agent.config.Permit.Write(dir.(string)) == nil {
+			w.stagingArea(dir.(string)).Release(w.agent.ctx, stage.FolderOf(path.(string)))
+		}
+	}
+}
+
 // stage writes the rows of a store or a command to files.
 func (w *jobData) stage(s job.Source, dir string) (*plan.TableVersion, error) {
-	place := stage.Area{Dir: dir, Limit: w.agent.config.StageLimit, Open: w.agent.config.Checkpoints, Temp: w.agent.config.DataDir}
+	place := w.stagingArea(dir)
 	if command, is := job.Command(s.Path); is {
 		if !w.agent.config.Exec {
 			return nil, param.Errorf(param.Invalid, "exec: this node does not allow jobs to run commands: start its agent with --allow-exec, or train without --cluster")

@@ -109,6 +109,9 @@ func (a *Agent) drop(id param.JobID, reason string, end *parleyv1.End) {
 			w.storage.markDone(end.GetDonePlan())
 		}
 		w.wait()
+		if end.GetReleaseStaged() {
+			w.data.releaseStaged()
+		}
 		a.config.Memory.Ended(id)
 	})
 }

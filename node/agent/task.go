@@ -213,6 +213,9 @@ func (w *jobData) scoringOutput(j *job.Job) (o scoring.Options, _ scoring.Destin
 	if err != nil {
 		return o, nil, err
 	}
+	if o.Private {
+		out.MakePrivate()
+	}
 	for _, place := range out.Places() {
 		if err := w.agent.config.Permit.Write(place); err != nil {
 			return o, nil, fmt.Errorf("--out: %w", err)

@@ -12,11 +12,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"parley/datashard/connector/stage"
 	"parley/internal/artifact"
 	"parley/internal/artifact/versions"
 	"parley/internal/job"
-	"parley/internal/storage/checkpoint"
 	"parley/internal/storage/permit"
 	"parley/internal/storage/source"
 	parleyv1 "parley/proto/parley/v1"
@@ -162,9 +160,8 @@ func (c *Client) Deliver(ctx context.Context, m *parleyv1.Deliver, permit *permi
 	if err != nil {
 		return true, err
 	}
-	release := func(pinned *job.Job) { releaseStaged(ctx, pinned, permit, options) }
 	if j.Publishes() {
-		return true, c.deliverVersion(ctx, m, j, options, release)
+		return true, c.deliverVersion(ctx, m, j, options)
 	}
 	var report artifact.Report
 	_ = json.Unmarshal(s.GetJobs()[0].GetReport(), &report) // a failed job has none
@@ -183,12 +180,11 @@ func (c *Client) Deliver(ctx context.Context, m *parleyv1.Deliver, permit *permi
 	defer log.Close()
 	_, err = artifact.Open(to.Dir)
 	log.Replaces = err == nil && !interrupted
-	return true, c.copyResults(ctx, to, m.GetJob(), log, force, release)
+	return true, c.copyResults(ctx, to, m.GetJob(), log, force)
 }
 
 // deliverVersion is Deliver for a batch job with run.publish. Repeating it adds no second version.
-func (c *Client) deliverVersion(ctx context.Context, m *parleyv1.Deliver, j *job.Job, options source.Options,
-	release func(pinned *job.Job)) error {
+func (c *Client) deliverVersion(ctx context.Context, m *parleyv1.Deliver, j *job.Job, options source.Options) error {
 	j.Output = m.GetOutput() // the job of a status has no secrets
 	to, _, err := OpenVersions(ctx, j, options)
 	if err != nil {
@@ -200,13 +196,11 @@ func (c *Client) deliverVersion(ctx context.Context, m *parleyv1.Deliver, j *job
 	}
 	log := NewEventWriter(to, j, false)
 	defer log.Close()
-	return c.copyResults(ctx, to, m.GetJob(), log, m.GetClaim().GetForce(), release)
+	return c.copyResults(ctx, to, m.GetJob(), log, m.GetClaim().GetForce())
 }
 
-// copyResults writes the events of a job that is over, and its model and report if it is done. Then it
-// calls release.
-func (c *Client) copyResults(ctx context.Context, to *Output, id string, log *EventWriter, force bool,
-	release func(pinned *job.Job)) error {
+// copyResults writes the events of a job that is over, and its model and report if it is done.
+func (c *Client) copyResults(ctx context.Context, to *Output, id string, log *EventWriter, force bool) error {
 	outcome, err := c.Follow(ctx, id, log)
 	switch {
 	case err != nil:
@@ -214,21 +208,6 @@ func (c *Client) copyResults(ctx context.Context, to *Output, id string, log *Ev
 	case outcome.GetFault() != nil:
 		return log.Err
 	}
-	if _, err := c.Save(to, id, outcome, log, force); err != nil {
-		return err
-	}
-	release(log.Job)
-	return nil
-}
-
-// releaseStaged deletes the rows that a job which is done has staged, unless a later job can reuse them.
-func releaseStaged(ctx context.Context, pinned *job.Job, permit *permit.Policy, options source.Options) {
-	folders := stage.FoldersOf(pinned)
-	if folders == nil || permit.Write(pinned.Data.Stage) != nil {
-		return
-	}
-	remote := source.New(options)
-	defer remote.Close()
-	open := func(url string) (checkpoint.Store, error) { return remote.Prefix(url) }
-	stage.Area{Dir: pinned.Data.Stage, Open: open}.Release(ctx, folders...)
+	_, err = c.Save(to, id, outcome, log, force)
+	return err
 }

@@ -19,6 +19,7 @@ import (
 	"parley/datashard/connector/stage"
 	"parley/internal/param"
 	"parley/internal/storage/checkpoint"
+	"parley/internal/storage/claim"
 	"parley/internal/storage/datafile"
 )
 
@@ -53,6 +54,13 @@ func NewOutput(name string, directory bool, open func(string) (checkpoint.Store,
 	}
 	o.store, err = open(dir)
 	return o, err
+}
+
+// MakePrivate gives the files of a local output, also the temporary ones, the mode of datafile.PrivateMode.
+func (o *Output) MakePrivate() {
+	if o.local != "" {
+		o.store = checkpoint.WithMode(o.store, datafile.PrivateMode(claim.ExistingDir(o.local)))
+	}
 }
 
 // Places returns the paths or URLs at and below which the output writes.

@@ -147,7 +147,9 @@ func (r *recommender) units() []offline.Unit {
 func (r *recommender) guess(context.Context) (evidence, error) { return evidence{}, nil }
 func (r *recommender) sameColumns(_, _ evidence) bool          { return true }
 
-func (r *recommender) fields(evidence) []columnar.Field {
+func (r *recommender) fields(evidence) []columnar.Field { return recommendFields() }
+
+func recommendFields() []columnar.Field {
 	return []columnar.Field{field("user", stringType), field("item", stringType),
 		field("rank", columnar.Type{ID: columnar.IntType, Bits: 64}), field("score", float32Type)}
 }

@@ -68,6 +68,9 @@ type Options struct {
 	// Recommend is set if the model must recommend, and otherwise it must not.
 	Recommend *Recommend `json:",omitempty"`
 
+	// Private says that the output has values of rows that not all users can read: see [Output.MakePrivate].
+	Private bool `json:",omitempty"`
+
 	Run   string      // a random name of this run, which tells its unfinished files from those of others
 	Claim claim.Claim `json:",omitzero"` // of a job on a cluster
 }

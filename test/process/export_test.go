@@ -143,9 +143,10 @@ func TestExport(t *testing.T) {
 		t.Errorf("what was refused has left something: %q, was %q", after, before)
 	}
 	for _, format := range []string{"liblinear", "npz", "safetensors", "csv"} {
-		p.write("x", "old")
+		p.ok("model", "export", "out/model", "--to", "onnx", "--out", "x")
+		old := p.read("x")
 		p.ok("model", "export", "out/model", "--to", format, "--out", "x")
-		if p.read("x") == "old" {
+		if p.read("x") == old {
 			t.Errorf("%s: the old file is still there", format)
 		}
 	}

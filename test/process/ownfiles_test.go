@@ -1,12 +1,15 @@
 package process
 
 import (
+	"fmt"
+	"net/http"
 	"os"
+	"path"
 	"strings"
 	"testing"
 )
 
-// TestCommandsKeepFiles: no command replaces its input, the data of its model, or a file of a model.
+// TestCommandsKeepFiles: no command replaces its input, the data of its model, a file of a model, or any other of the user's.
 func TestCommandsKeepFiles(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
@@ -25,6 +28,9 @@ func TestCommandsKeepFiles(t *testing.T) {
 		"data convert --force lake lake/day=1/part.csv",
 		"predict out lake --out lake/day=1/part.csv",
 		"predict out lake --out cars.csv",
+		"predict out lake --out index.html",
+		"predict out lake --keep town --out cars.yaml",
+		"model export out --to csv --out lake/day=1/part.csv",
 		"model export out --to npz --out cars.csv",
 		"model export out --to safetensors --out out/model/params.safetensors",
 		"model export out --to npz --out out/report.json",
@@ -45,6 +51,7 @@ func TestCopiesOfRowsArePrivate(t *testing.T) {
 	p.write("cars.csv", carRows(100))
 	p.write("cars.yaml", "data: {train: cars.csv, label: y}\nmodel: linear\noutput: out\n")
 	p.ok("train", "cars.yaml")
+	node := startNode(t)
 	isPrivate := func(name string) bool {
 		info, err := os.Stat(p.path(name))
 		return err == nil && info.Mode()&0o004 == 0
@@ -55,6 +62,8 @@ func TestCopiesOfRowsArePrivate(t *testing.T) {
 			"data convert --force cars.csv --parts 2 parts",
 			"data profile cars.csv --html page.html",
 			"predict out cars.csv --keep town --out kept.csv",
+			"predict out cars.csv --explain 1 --out explained.parquet",
+			"predict out cars.csv --keep town --cluster " + node.Bind + " --out cluster.csv",
 		} {
 			args := strings.Fields(line)
 			p.ok(args...)
@@ -65,5 +74,35 @@ func TestCopiesOfRowsArePrivate(t *testing.T) {
 		if err := os.Chmod(p.path("cars.csv"), 0o600); err != nil {
 			t.Fatal(err)
 		}
+	}
+}
+
+// TestUnattendedJobsDeleteStagedRows: no command follows these jobs, so their trainers delete the rows.
+func TestUnattendedJobsDeleteStagedRows(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	p.write("cars.csv", carRows(100))
+	node := startNode(t, "--http", "127.0.0.1:0", "--allow-exec", "--outputs", p.dir)
+	jobOf := func(output, label string) string {
+		return fmt.Sprintf("data: {train: {path: 'exec:cat %s', format: csv}, label: %s}\nmodel: linear\noutput: %s\n", p.path("cars.csv"), label, output)
+	}
+	for output, label := range map[string]string{"done": "y", "failed": "none"} {
+		reply, err := http.Post("http://"+node.HTTP+"/v1/jobs", "application/yaml", strings.NewReader(jobOf(output, label)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		reply.Body.Close()
+		o := p.run("wait", path.Base(reply.Header.Get("Location")), "--cluster", node.Bind)
+		if !strings.Contains(o.stdout, " is "+output) || (o.code == exitDone) != (output == "done") {
+			t.Errorf("%s: %s: %+v", output, reply.Status, o)
+		}
+	}
+	p.write("cars.yaml", jobOf("detached", "y"))
+	p.ok("wait", strings.TrimSpace(p.ok("train", "cars.yaml", "--detach", "--cluster", node.Bind)), "--cluster", node.Bind)
+	for _, output := range []string{"done", "failed", "detached"} {
+		eventually(t, output+" has an empty stage", func() bool {
+			entries, err := os.ReadDir(p.path(output + "/stage"))
+			return err == nil && len(entries) == 0
+		})
 	}
 }

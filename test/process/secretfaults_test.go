@@ -114,6 +114,8 @@ func TestSecretsStayInCommands(t *testing.T) {
 		"train cars.yaml data.train.path=ADDRESS data.train.version=1 output=version",
 		"train ADDRESS --label none output=label",
 		"train ADDRESS",
+		"data profile ADDRESS --job",
+		"tune cars.yaml data.train.path=ADDRESS model.l2=0.1,1 --folds 2",
 		"train cars.yaml data.train={path:\t'ADDRESS',format:\tnone}",
 		"train cars.yaml data.label=y ADDRESS",
 		"train cars.csv --label y --model linear data.test=ADDRESS output=tested",

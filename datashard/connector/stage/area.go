@@ -17,6 +17,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/storage/datafile"
 )
 
 // The output of a command is the file commandFile in a directory whose name begins with commandPrefix.
@@ -25,8 +26,7 @@ const (
 	commandFile   = "rows"
 )
 
-// create makes the directory of a local area, and returns the mode of its files. Only their owner can read them, unless
-// the directory is set up for a group: that group can write there, and new files belong to it (chmod 2770).
+// create makes the directory of a local area, and returns the mode of its files.
 func (p Area) create() (fs.FileMode, error) {
 	err := os.MkdirAll(filepath.Dir(filepath.Clean(p.Dir)), 0o755)
 	if err == nil {
@@ -35,12 +35,7 @@ func (p Area) create() (fs.FileMode, error) {
 	if err != nil {
 		return 0, param.Errorf(param.Invalid, "data.stage: %w", err)
 	}
-	const ofGroup = fs.ModeSetgid | 0o020
-	info, err := os.Stat(p.Dir)
-	if err == nil && info.Mode()&ofGroup == ofGroup {
-		return 0o640, nil
-	}
-	return 0o600, err
+	return datafile.PrivateMode(p.Dir), nil
 }
 
 // admitReaders opens a new private directory to those who can read files of this mode.

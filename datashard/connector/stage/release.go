@@ -34,11 +34,14 @@ func (p Area) Folders(ctx context.Context) (names []string) {
 func FoldersOf(j *job.Job) (names []string) {
 	for _, s := range []*job.Source{&j.Data.Train, j.Data.Test} {
 		if s != nil && j.Data.Stage != "" && Wrote(j.Data.Stage, s.Path) {
-			names = append(names, path.Base(strings.TrimSuffix(s.Path, "/"+commandFile)))
+			names = append(names, FolderOf(s.Path))
 		}
 	}
 	return names
 }
+
+// FolderOf returns the name of the directory of a path that Ensure or Run has returned.
+func FolderOf(staged string) string { return path.Base(strings.TrimSuffix(staged, "/"+commandFile)) }
 
 // Release deletes those of the named directories that no later job can reuse. Their source has no versions, so
 // nothing would show that its rows are still the same.

@@ -33,11 +33,11 @@ func UsingReserve(s Store) Store {
 	return &dirStore{dir: f.dir, disk: f.disk, usesReserve: true}
 }
 
-// Private returns a store with the same files, in which only their owner can read those that it writes. An object store
-// is returned as it is, since its bucket decides who can read.
-func Private(s Store) Store {
+// WithMode returns a store with the same files, which gives this mode to those that it writes. An object store is
+// returned as it is, since its bucket decides who can read.
+func WithMode(s Store, mode fs.FileMode) Store {
 	if f, ok := s.(*dirStore); ok {
-		return &dirStore{dir: f.dir, disk: osFileSystem{private: true}, usesReserve: f.usesReserve}
+		return &dirStore{dir: f.dir, disk: osFileSystem{mode: mode}, usesReserve: f.usesReserve}
 	}
 	return s
 }

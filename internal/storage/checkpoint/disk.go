@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -12,15 +13,11 @@ import (
 )
 
 type osFileSystem struct {
-	private bool // only their owner can read new files
+	mode fs.FileMode // of new files; 0 means 0644
 }
 
 func (s osFileSystem) create(name string) (writableFile, error) {
-	mode := fs.FileMode(0o644)
-	if s.private {
-		mode = 0o600
-	}
-	return os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	return os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, cmp.Or(s.mode, 0o644))
 }
 
 func (osFileSystem) rename(from, to string) error { return os.Rename(from, to) }

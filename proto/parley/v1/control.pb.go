@@ -5751,9 +5751,10 @@ type End struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
-	Disowned      bool                   `protobuf:"varint,3,opt,name=disowned,proto3" json:"disowned,omitempty"`                // the job goes on elsewhere
-	DonePlan      string                 `protobuf:"bytes,4,opt,name=done_plan,json=donePlan,proto3" json:"done_plan,omitempty"` // hash of the plan of a job that is done: this server marks its checkpoints so
-	Again         bool                   `protobuf:"varint,5,opt,name=again,proto3" json:"again,omitempty"`                      // the job starts over, so its probe file stays
+	Disowned      bool                   `protobuf:"varint,3,opt,name=disowned,proto3" json:"disowned,omitempty"`                                // the job goes on elsewhere
+	DonePlan      string                 `protobuf:"bytes,4,opt,name=done_plan,json=donePlan,proto3" json:"done_plan,omitempty"`                 // hash of the plan of a job that is done: this server marks its checkpoints so
+	Again         bool                   `protobuf:"varint,5,opt,name=again,proto3" json:"again,omitempty"`                                      // the job starts over, so its probe file stays
+	ReleaseStaged bool                   `protobuf:"varint,6,opt,name=release_staged,json=releaseStaged,proto3" json:"release_staged,omitempty"` // the job cannot be resumed, and no command will delete the rows that it has staged
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5819,6 +5820,13 @@ func (x *End) GetDonePlan() string {
 func (x *End) GetAgain() bool {
 	if x != nil {
 		return x.Again
+	}
+	return false
+}
+
+func (x *End) GetReleaseStaged() bool {
+	if x != nil {
+		return x.ReleaseStaged
 	}
 	return false
 }
@@ -6597,13 +6605,14 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x05ahead\x18\a \x01(\bR\x05ahead\x12\x10\n" +
 	"\x03era\x18\b \x01(\x04R\x03era\x12\x18\n" +
 	"\acompare\x18\t \x01(\fR\acompare\"\x06\n" +
-	"\x04Poll\"~\n" +
+	"\x04Poll\"\xa5\x01\n" +
 	"\x03End\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1a\n" +
 	"\bdisowned\x18\x03 \x01(\bR\bdisowned\x12\x1b\n" +
 	"\tdone_plan\x18\x04 \x01(\tR\bdonePlan\x12\x14\n" +
-	"\x05again\x18\x05 \x01(\bR\x05again\"<\n" +
+	"\x05again\x18\x05 \x01(\bR\x05again\x12%\n" +
+	"\x0erelease_staged\x18\x06 \x01(\bR\rreleaseStaged\"<\n" +
 	"\x06Forget\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12 \n" +
 	"\vcheckpoints\x18\x02 \x01(\tR\vcheckpoints\"\x9b\x01\n" +
