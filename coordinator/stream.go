@@ -21,7 +21,6 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/stream/streamjob"
@@ -201,7 +200,7 @@ func (s *streamWorkflow) reload(p PersistentState, _ jobData) takeoverMode {
 // empty or unavailable is asked again, and before other retries.
 func (s *streamWorkflow) waitsFor() (owner, why string) {
 	c := &s.source
-	source := job.Shown(s.job.Data.Train.Path)
+	source := s.job.Data.Train.Path.String()
 	switch {
 	// A node has had an error of the storage, and waits to try again.
 	case s.phase != Training && s.reopen.backsOff():

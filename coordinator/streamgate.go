@@ -20,7 +20,6 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/require"
 	"parley/internal/diagnostics/selfcheck"
-	"parley/internal/job"
 )
 
 // checkConstant returns an error if the candidate is worse than a constant, while the newest version was not.
@@ -72,7 +71,7 @@ func (p *publisher) checkAdaptation() {
 func (p *publisher) adaptationWarning(version int, evidence string) string {
 	return fmt.Sprintf("the model passes run.publish.require only by adapting to rows that failed it after version "+
 		"%d: %s. If these rows are wrong, stop the job and run parley model rollback %s --to %[1]d --start latest; "+
-		"data.test keeps such models from being published", version, evidence, job.Shown(p.job.Output))
+		"data.test keeps such models from being published", version, evidence, p.job.Output)
 }
 
 // failedWindowAfter describes the first window after the rows of a published version that fails the requirements, if

@@ -49,7 +49,7 @@ func (s *streamRun) applyHistory(h streamHistory) {
 	s.history = h
 	if h.Init.Version > 0 {
 		j := *s.job
-		j.Model.Init = artifact.VersionPath(j.Output, h.Init.Version)
+		j.Model.Init = job.Location(artifact.VersionPath(j.Output, h.Init.Version))
 		j.Model.InitSHA256 = h.Init.SHA256
 		s.job = &j
 	}

@@ -93,7 +93,7 @@ func (s *streamWorkflow) headFitted(from *member, r StreamResponse) {
 		c.headSeen = s.now
 	}
 	c.next = s.now.Add(pollEvery)
-	source := job.Shown(s.job.Data.Train.Path)
+	source := s.job.Data.Train.Path.String()
 	if start, _ := s.job.Data.Train.Start.Parse(); !start.IsEarliest() { // the job is valid
 		s.Start = r.Origin.Start // pin the position, or "latest" would advance while the job waits for rows
 		source += ", from data.train.start on,"
@@ -274,7 +274,7 @@ func (s *streamWorkflow) resume(from *member, mark streamMark, head *plan.Manife
 			"restore it to continue, choose another output, or train with --force to start from scratch. "+
 			"With model.init and data.train.start, a new job keeps the weights and skips the rows that they "+
 			"have learned",
-			key, cmp.Or(s.settings[key], "not set"), cmp.Or(mark.Settings[key], "not set"), job.Shown(s.job.Output)))
+			key, cmp.Or(s.settings[key], "not set"), cmp.Or(mark.Settings[key], "not set"), s.job.Output))
 		return
 	}
 	if s.Lineage.IsZero() { // this job continues an earlier one, whose rows and events are not its own

@@ -47,7 +47,7 @@ func (sc *Scanner) assemble(ctx context.Context, splits []plan.Split, all *unitS
 	}
 	// In a dataset of documents each file is a row. If there are no rows because files were skipped, the error says so.
 	if skipped := sc.schema.documentWarnings(); m.Rows+m.Filtered == 0 && skipped != nil {
-		return nil, document.EmptyError(sc.source.Path, skipped)
+		return nil, document.EmptyError(sc.source.Path.String(), skipped)
 	}
 	if err := sc.source.checkRows(m); err != nil {
 		return nil, sc.listing.lake.ExplainNoRows(err)
@@ -87,7 +87,7 @@ func (sc *Scanner) completeManifest(ctx context.Context, m *plan.Manifest) (*Sca
 	m.Classes = sc.decoder.Classes
 	m.Warnings = append(m.Warnings, sc.schema.warnings()...)
 	// UnmatchedKeys are the keys of data.label.map that no row has.
-	m.Warnings = append(m.Warnings, datastats.UnmatchedKeys(sc.source.Labels, sc.decoder.UnmatchedKeys())...)
+	m.Warnings = append(m.Warnings, datastats.UnmatchedKeys(sc.source.Labels.String(), sc.decoder.UnmatchedKeys())...)
 	// These record which data was read: the version of a Delta or Iceberg table, the range of key=value directories,
 	// and an identifier of the files that were chosen among those.
 	m.Table = sc.listing.lake.PlanVersion()
@@ -178,7 +178,7 @@ func (s *Source) checkRows(m *plan.Manifest) error {
 	case where != "":
 		return param.Errorf(param.Invalid, "%s: %w that meets the condition %s", s.Path, ErrNoRows, where)
 	}
-	return noRowsError(s.Path)
+	return noRowsError(s.Path.String())
 }
 
 // checkFiltered rejects a condition (Source.Where) with a column that no file has, or that no row meets. Filter.Has[i]
@@ -189,7 +189,7 @@ func (l *Listing) checkFiltered(m *plan.Manifest, scans []rowindex.Scan) error {
 	}
 	for i, name := range l.where.Names {
 		if !slices.ContainsFunc(scans, func(s rowindex.Scan) bool { return i < len(s.Filter.Has) && s.Filter.Has[i] }) {
-			return rowfilter.NoSuchColumnError(l.source.Path, name, scans[0].Header.Unpacked.Schema)
+			return rowfilter.NoSuchColumnError(l.source.Path.String(), name, scans[0].Header.Unpacked.Schema)
 		}
 	}
 	return l.source.checkRows(m)

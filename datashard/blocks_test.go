@@ -27,7 +27,7 @@ func TestBlocksOfBadRows(t *testing.T) {
 	path := filepath.Join(write(t, "x", generate(100, 2)+"1 9:nan\n"+generate(100, 3)), "x")
 	options := Options{CacheBytes: -1, Blocks: &disk{blocks: map[string]*batch.CSR{}}}
 	spec := fitting.Spec{Hash: &job.Hash{Bits: 10}, Quality: &job.Quality{MaxBadRows: 1}}
-	allows := openAs(t, Source{Path: path, Spec: spec}, options)
+	allows := openAs(t, Source{Path: job.Location(path), Spec: spec}, options)
 	if m := manifestOf(t, allows); !cmp.Equal(m.Bad, []int64{100}) {
 		t.Fatalf("bad rows %v", m.Bad)
 	}
@@ -36,7 +36,7 @@ func TestBlocksOfBadRows(t *testing.T) {
 		t.Errorf("%d blocks were kept by the fit, then there are %d", n, len(options.Blocks.(*disk).blocks))
 	}
 	spec.Quality = nil
-	refuses := openAs(t, Source{Path: path, Spec: spec}, options)
+	refuses := openAs(t, Source{Path: job.Location(path), Spec: spec}, options)
 	m := manifestOf(t, refuses)
 	if _, err := refuses.last.Load(t.Context(), param.ShardID(100/m.Shards[0].Rows), nil); err == nil || !strings.Contains(err.Error(), `:101: value "nan" is not finite`) {
 		t.Errorf("a row that is not set aside: %v", err)
@@ -68,7 +68,7 @@ func TestBlocksOfLayouts(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				source := Source{Path: dir, Format: "csv", Spec: spec}
+				source := Source{Path: job.Location(dir), Format: "csv", Spec: spec}
 				with, without := openAs(t, source, Options{Blocks: kept}), openAs(t, source, Options{})
 				manifestOf(t, with)
 				manifestOf(t, without)
@@ -103,7 +103,7 @@ func TestUseOfDamage(t *testing.T) {
 
 // TestLoadUnfitted: the manifest that units are fitted by makes no rows yet.
 func TestLoadUnfitted(t *testing.T) {
-	d := openAs(t, Source{Path: write(t, "a.csv", "x,label\n1,0\n2,1\n"), Format: "csv", Spec: fitting.Spec{Features: []job.Feature{{Numeric: "x"}}}}, Options{})
+	d := openAs(t, Source{Path: job.Location(write(t, "a.csv", "x,label\n1,0\n2,1\n")), Format: "csv", Spec: fitting.Spec{Features: []job.Feature{{Numeric: "x"}}}}, Options{})
 	m, err := d.Scan(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -42,14 +42,14 @@ func trainedOn(t *testing.T, name, content string, spec fitting.Spec) (*Scanner,
 	if spec.Rules == 0 {
 		spec.Rules = feature.Rules
 	}
-	d := openAs(t, Source{Path: filepath.Join(write(t, name, content), name), Spec: spec}, Options{})
+	d := openAs(t, Source{Path: job.Location(filepath.Join(write(t, name, content), name)), Spec: spec}, Options{})
 	return d, manifestOf(t, d)
 }
 
 // predicted returns the rows that a model makes of a file.
 func predicted(t *testing.T, m *plan.Manifest, name, content string) *batch.CSR {
 	t.Helper()
-	source := Source{Path: filepath.Join(write(t, name, content), name), Unlabeled: true, Fitted: &FittedInput{Transform: m.Transform, Columns: m.Columns}}
+	source := Source{Path: job.Location(filepath.Join(write(t, name, content), name)), Unlabeled: true, Fitted: &FittedInput{Transform: m.Transform, Columns: m.Columns}}
 	d := openAs(t, source, Options{})
 	manifestOf(t, d)
 	return all(t, d)
@@ -86,7 +86,7 @@ func TestLateFields(t *testing.T) {
 		return fmt.Sprintf(`{"x":1,"y":1,"late":{"coupon":%d}}`, i%3)
 	}))
 	for rules, want := range map[compat.DataRules][]string{3: {"x"}, feature.Rules: {"x", "late.coupon", "late.coupon missing"}} {
-		m := manifestOf(t, openAs(t, Source{Path: dir, Spec: fitting.Spec{Rules: rules, JSON: true}}, Options{}))
+		m := manifestOf(t, openAs(t, Source{Path: job.Location(dir), Spec: fitting.Spec{Rules: rules, JSON: true}}, Options{}))
 		if diff := cmp.Diff(want, namesOf(t, m)); diff != "" {
 			t.Errorf("rules %d: %s", rules, diff)
 		}
@@ -211,11 +211,11 @@ func TestLibffm(t *testing.T) {
 func TestColons(t *testing.T) {
 	path := write(t, "movies.dat", "1::Heat (1995)::4\n2::Birds, \"The\"::5\n3::::3\n") + "/movies.dat"
 	spec := fitting.Spec{Rules: feature.Rules, Features: []job.Feature{{Category: "title"}}}
-	m := manifestOf(t, openAs(t, Source{Path: path, Columns: []string{"item", "title", "y"}, Spec: spec}, Options{}))
+	m := manifestOf(t, openAs(t, Source{Path: job.Location(path), Columns: []string{"item", "title", "y"}, Spec: spec}, Options{}))
 	if diff := cmp.Diff([]string{"title=(missing)", `title=Birds, "The"`, "title=Heat (1995)"}, namesOf(t, m)); diff != "" {
 		t.Error(diff)
 	}
-	if _, err := Open(t.Context(), Source{Path: write(t, "a.dat", "1::7::4\n2::8::5\n3::9::3\n") + "/a.dat"}, Options{}); err == nil || !strings.Contains(err.Error(), `"::"`) {
+	if _, err := Open(t.Context(), Source{Path: job.Location(write(t, "a.dat", "1::7::4\n2::8::5\n3::9::3\n") + "/a.dat")}, Options{}); err == nil || !strings.Contains(err.Error(), `"::"`) {
 		t.Errorf("without names of columns: %v", err)
 	}
 }

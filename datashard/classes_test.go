@@ -37,12 +37,12 @@ func TestLabelsOfAFile(t *testing.T) {
 		want   []plan.Label // value, name and rows
 		err    string
 	}{
-		{"names", Source{Path: rows, Format: "uci-bow", Labels: train}, []plan.Label{{Value: 0, Name: "atheism", Rows: 1}, {Value: 1, Name: "space", Rows: 2}}, ""},
-		{"of other data", Source{Path: rows, Format: "uci-bow", Labels: test, Classes: train}, []plan.Label{{Value: 1, Name: "space", Rows: 3}}, ""},
-		{"unknown", Source{Path: rows, Format: "uci-bow", Labels: others, Classes: train}, nil, "others.txt:2: label \"med\" is not one of the 2 classes of the training data"},
-		{"map", Source{Path: rows, Format: "uci-bow", Labels: others, Classes: train, Spec: fitting.Spec{Label: rest}}, []plan.Label{{Value: 0, Rows: 1}, {Value: 1, Rows: 2}}, ""},
-		{"map of numbers", Source{Path: images, Format: "idx", Labels: digits, Spec: fitting.Spec{Label: three}}, []plan.Label{{Value: -1, Rows: 2}, {Value: 1, Rows: 1}}, ""},
-		{"not in map", Source{Path: rows, Format: "uci-bow", Labels: train, Spec: fitting.Spec{Label: three}}, nil, "train.txt:1: label \"space\" is not in data.label.map: add it, or add * for all other labels"},
+		{"names", Source{Path: job.Location(rows), Format: "uci-bow", Labels: job.Location(train)}, []plan.Label{{Value: 0, Name: "atheism", Rows: 1}, {Value: 1, Name: "space", Rows: 2}}, ""},
+		{"of other data", Source{Path: job.Location(rows), Format: "uci-bow", Labels: job.Location(test), Classes: job.Location(train)}, []plan.Label{{Value: 1, Name: "space", Rows: 3}}, ""},
+		{"unknown", Source{Path: job.Location(rows), Format: "uci-bow", Labels: job.Location(others), Classes: job.Location(train)}, nil, "others.txt:2: label \"med\" is not one of the 2 classes of the training data"},
+		{"map", Source{Path: job.Location(rows), Format: "uci-bow", Labels: job.Location(others), Classes: job.Location(train), Spec: fitting.Spec{Label: rest}}, []plan.Label{{Value: 0, Rows: 1}, {Value: 1, Rows: 2}}, ""},
+		{"map of numbers", Source{Path: job.Location(images), Format: "idx", Labels: job.Location(digits), Spec: fitting.Spec{Label: three}}, []plan.Label{{Value: -1, Rows: 2}, {Value: 1, Rows: 1}}, ""},
+		{"not in map", Source{Path: job.Location(rows), Format: "uci-bow", Labels: job.Location(train), Spec: fitting.Spec{Label: three}}, nil, "train.txt:1: label \"space\" is not in data.label.map: add it, or add * for all other labels"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d, err := Open(t.Context(), c.source, Options{})

@@ -77,7 +77,7 @@ func TestChanged(t *testing.T) {
 
 func checkChange(t *testing.T, name, content, after string, change func(path, text string) error, want string) {
 	path := filepath.Join(write(t, name, content), name)
-	d := openAs(t, Source{Path: path, Format: "csv", Spec: label(numberX)}, Options{CacheBytes: -1})
+	d := openAs(t, Source{Path: job.Location(path), Format: "csv", Spec: label(numberX)}, Options{CacheBytes: -1})
 	d.listing.sizes.Block = 1
 	err := steps(t, d, func(step string) {
 		if step != after {
@@ -140,7 +140,9 @@ func steps(t *testing.T, d *Scanner, done func(step string)) error {
 // have them in another order must not train on the wrong ones.
 func TestOtherColumns(t *testing.T) {
 	spec := label(numberX, job.Feature{Numeric: "z", Scale: 1, Missing: "mean"})
-	source := func(files ...string) Source { return Source{Path: write(t, files...), Format: "csv", Spec: spec} }
+	source := func(files ...string) Source {
+		return Source{Path: job.Location(write(t, files...)), Format: "csv", Spec: spec}
+	}
 	a, b := "y,x,z\n1,2,3\n", "y,x,z\n0,4,6\n"
 	m := manifestOf(t, openAs(t, source("a", a, "b", b), Options{}))
 	for _, c := range []struct{ a, b, want string }{
@@ -150,17 +152,17 @@ func TestOtherColumns(t *testing.T) {
 	} {
 		d := openAs(t, source("a", c.a, "b", c.b), Options{})
 		err := use(d, m)
-		if got := strings.ReplaceAll(fmt.Sprint(err), d.source.Path, "DIR"); got != cmp.Or(c.want, "<nil>") || err != nil && param.KindOf(err) != param.Corrupt {
+		if got := strings.ReplaceAll(fmt.Sprint(err), d.source.Path.Full(), "DIR"); got != cmp.Or(c.want, "<nil>") || err != nil && param.KindOf(err) != param.Corrupt {
 			t.Errorf("got %s, want %s", got, c.want)
 		}
 	}
 	words := func(vocab string) *Scanner {
 		dir := write(t, "x", docword, "vocab", vocab)
-		return openAs(t, Source{Path: filepath.Join(dir, "x"), Format: "uci-bow", Vocab: filepath.Join(dir, "vocab")}, Options{})
+		return openAs(t, Source{Path: job.Location(filepath.Join(dir, "x")), Format: "uci-bow", Vocab: job.Location(filepath.Join(dir, "vocab"))}, Options{})
 	}
 	m, d := manifestOf(t, words("a\nb\nc\n")), words("a\nc\nb\n")
 	want := d.source.Path + ": the columns are a, c, b, but a, b, c where it was scanned: give all nodes the same files"
-	if err := use(d, m); err == nil || err.Error() != want || param.KindOf(err) != param.Corrupt {
+	if err := use(d, m); err == nil || err.Error() != want.Full() || param.KindOf(err) != param.Corrupt {
 		t.Errorf("got %v, want %s", err, want)
 	}
 }

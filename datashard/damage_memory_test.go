@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"parley/internal/feature/fitting"
+	"parley/internal/job"
 	"parley/internal/param"
 )
 
@@ -100,7 +101,7 @@ func (h *hugeInput) check(t *testing.T, before uint64) {
 	// Buffers of earlier inputs must not count. Those in a sync.Pool survive one collection.
 	runtime.GC()
 	runtime.GC()
-	err := readAll(t, Source{Path: path, Format: h.format, Spec: h.spec})
+	err := readAll(t, Source{Path: job.Location(path), Format: h.format, Spec: h.spec})
 	var after runtime.MemStats
 	runtime.ReadMemStats(&after)
 	if err == nil || strings.ReplaceAll(err.Error(), dir+"/", "") != h.want || param.KindOf(err) != param.Invalid {

@@ -35,7 +35,7 @@ func (c *damageCase) check(t *testing.T) {
 	for _, p := range []struct {
 		to   *string
 		name string
-	}{{&source.Path, c.at()}, {&source.Labels, source.Labels}, {&source.Vocab, source.Vocab}} {
+	}{{(*string)(&source.Path), c.at()}, {(*string)(&source.Labels), source.Labels.Full()}, {(*string)(&source.Vocab), source.Vocab.Full()}} {
 		if p.name != "" {
 			*p.to = filepath.Join(dir, p.name)
 		}

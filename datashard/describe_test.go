@@ -21,6 +21,7 @@ import (
 	"parley/datashard/format/libsvm"
 	"parley/datashard/rawfile"
 	"parley/datashard/rowcache"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -257,7 +258,7 @@ func TestBzip2AndSpool(t *testing.T) {
 	if left, err := os.ReadDir(temp); err != nil || len(left) > 0 {
 		t.Errorf("left behind: %v, %v", left, err)
 	}
-	_, err := Open(context.Background(), Source{Path: d.listing.files[0].Path}, Options{MemoryLimit: -1, TempDir: filepath.Join(temp, "gone")})
+	_, err := Open(context.Background(), Source{Path: job.Location(d.listing.files[0].Path)}, Options{MemoryLimit: -1, TempDir: filepath.Join(temp, "gone")})
 	if err == nil || !strings.HasPrefix(err.Error(), d.listing.files[0].Path+": decompress into a temporary file: open ") {
 		t.Errorf("no place for temporary files: %v", err)
 	}

@@ -29,7 +29,7 @@ func TestFirstBytesTell(t *testing.T) {
 	} {
 		dir := folder(t, c.name, c.text)
 		for _, path := range []string{dir, filepath.Join(dir, c.name)} {
-			d := openAs(t, Source{Path: path, Format: c.format, Spec: spec}, Options{})
+			d := openAs(t, Source{Path: job.Location(path), Format: c.format, Spec: spec}, Options{})
 			manifestOf(t, d)
 			if diff := cmp.Diff(&batch.CSR{Labels: []float32{1, 0}, Offsets: []uint32{0, 1, 2}, Columns: []uint32{0, 0}, Values: []float32{2, 3}}, all(t, d)); diff != "" {
 				t.Errorf("%s: %s", c.name, diff)
@@ -52,7 +52,7 @@ func TestForeignFilesAreNamed(t *testing.T) {
 	} {
 		dir := folder(t, "rows", text)
 		for _, format := range []string{"", "csv", "parquet"} {
-			_, err := Open(t.Context(), Source{Path: dir, Format: format, Spec: label(numberX)}, Options{})
+			_, err := Open(t.Context(), Source{Path: job.Location(dir), Format: format, Spec: label(numberX)}, Options{})
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%q as %q: %v", text[:3], format, err)
 			}
@@ -65,7 +65,7 @@ func TestLettersAreText(t *testing.T) {
 	for _, name := range []string{"ORC", "PAR1", "RDX", "BZh9"} {
 		dir := folder(t, "rows.csv", name+",y\n5,1\n6,0\n")
 		spec := fitting.Spec{Label: &job.Label{Column: "y"}, Features: []job.Feature{{Numeric: name, Scale: 1, Missing: "mean"}}}
-		d := openAs(t, Source{Path: dir, Spec: spec}, Options{})
+		d := openAs(t, Source{Path: job.Location(dir), Spec: spec}, Options{})
 		manifestOf(t, d)
 		if diff := cmp.Diff([]float32{5, 6}, all(t, d).Values); diff != "" {
 			t.Errorf("%s: %s", name, diff)

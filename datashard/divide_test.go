@@ -32,7 +32,7 @@ func TestDividedRowGroups(t *testing.T) {
 	for _, where := range []string{"", "Word = 'a'"} {
 		read := func(decoders int) (m *plan.Manifest, summary fitting.Summary, filled int) {
 			spec := fitting.Spec{Rules: feature.Rules, Label: &job.Label{Column: "Y"}}
-			source := Source{Path: path, Format: "parquet", InOrder: true, Where: where, Spec: spec}
+			source := Source{Path: job.Location(path), Format: "parquet", InOrder: true, Where: where, Spec: spec}
 			sc := panics.Must(Start(t.Context(), source, Options{Decoders: decoders}))
 			defer sc.Close()
 			sc.listing.sizes.Split = sc.listing.StoredBytes()/7 + 1

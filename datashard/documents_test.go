@@ -88,7 +88,7 @@ func TestDocumentsInABucket(t *testing.T) {
 	}
 	hashes := map[string]int64{}
 	for _, path := range []string{dir, "s3://bucket/" + filepath.Base(dir) + "/"} {
-		sc, err := Open(t.Context(), Source{Path: path}, Options{Remote: bucket(filepath.Dir(dir))})
+		sc, err := Open(t.Context(), Source{Path: job.Location(path)}, Options{Remote: bucket(filepath.Dir(dir))})
 		if err != nil {
 			t.Fatal(err)
 		}

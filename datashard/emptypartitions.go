@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"parley/datashard/location"
+	"parley/internal/job"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/storage/partition"
@@ -56,7 +57,7 @@ func (l *Listing) areEmpty(ctx context.Context, files []location.File) bool {
 	source.LastPartitions = 0
 	options := Options{TempDir: l.options.TempDir, Remote: l.options.Remote, Permit: l.options.Permit, CacheBytes: -1}
 	return !slices.ContainsFunc(files, func(f location.File) bool {
-		source.Path = f.Path
+		source.Path = job.Location(f.Path)
 		scanner, err := Start(ctx, source, options)
 		if err == nil {
 			defer scanner.Close() // it was only read

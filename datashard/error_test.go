@@ -22,7 +22,7 @@ import (
 func problem(t *testing.T, dir, name string) string {
 	t.Helper()
 	path := filepath.Join(dir, name)
-	d, err := Open(context.Background(), Source{Path: path}, Options{})
+	d, err := Open(context.Background(), Source{Path: job.Location(path)}, Options{})
 	if err == nil {
 		defer d.Close()
 		_, err = d.Describe(context.Background())
@@ -221,7 +221,7 @@ func TestRareZeroID(t *testing.T) {
 		if c.label != "" {
 			l, err = open(t, path, Options{}).DescribeAs(t.Context(), &plan.Manifest{})
 		} else {
-			source := Source{Path: path, Format: "libsvm", Unlabeled: true, Fitted: &FittedInput{Columns: 2}}
+			source := Source{Path: job.Location(path), Format: "libsvm", Unlabeled: true, Fitted: &FittedInput{Columns: 2}}
 			l, err = openAs(t, source, Options{}).Describe(t.Context())
 		}
 		var rows *batch.CSR
@@ -257,7 +257,7 @@ func TestCancel(t *testing.T) {
 	if _, err := d.last.Load(ctx, 0, nil); !errors.Is(err, stopped) {
 		t.Errorf("Load: %v", err)
 	}
-	if _, err := Open(ctx, Source{Path: filepath.Join(write(t, "x.gz", gzipped("1 1:1\n")), "x.gz")}, Options{}); !errors.Is(err, context.Canceled) && !errors.Is(err, stopped) {
+	if _, err := Open(ctx, Source{Path: job.Location(filepath.Join(write(t, "x.gz", gzipped("1 1:1\n")), "x.gz"))}, Options{}); !errors.Is(err, context.Canceled) && !errors.Is(err, stopped) {
 		t.Errorf("Open: %v", err)
 	}
 }
@@ -265,7 +265,7 @@ func TestCancel(t *testing.T) {
 func TestSkippedFieldsAreNotNamedForAMisspelling(t *testing.T) {
 	path := filepath.Join(write(t, "x.jsonl", `{"y":1,"size":2,"sizes":[[1],{"a":2}]}`+"\n"), "x.jsonl")
 	for name, want := range map[string]bool{"sise": false, "sizes": true, "other": true} {
-		source := Source{Path: path, Format: "jsonl", Spec: label(job.Feature{Numeric: name, Scale: 1})}
+		source := Source{Path: job.Location(path), Format: "jsonl", Spec: label(job.Feature{Numeric: name, Scale: 1})}
 		source.Spec.Rules = job.Rules
 		d, err := Open(t.Context(), source, Options{})
 		if err == nil {

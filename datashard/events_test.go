@@ -74,7 +74,7 @@ func TestBadEvents(t *testing.T) {
 		"a.parquet:2: the user id in column u is missing": numbersFile(t, "u", []float64{7, math.NaN()}, "i", []float64{3, 3}, "w", []float64{1, 2}),
 	} {
 		name, _, _ := strings.Cut(want, ":")
-		err := readAll(t, Source{Path: filepath.Join(write(t, name, content), name), Spec: eventSpec()})
+		err := readAll(t, Source{Path: job.Location(filepath.Join(write(t, name, content), name)), Spec: eventSpec()})
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
 		}
@@ -85,7 +85,7 @@ func BenchmarkReadMillionEvents(b *testing.B) {
 	r := rand.New(rand.NewPCG(1, 2))
 	dir := write(b, "a.csv", linesOf("u,i,w", 1e6, func(int) string { return fmt.Sprint(r.IntN(1e5), ",", r.IntN(1e4), ",1") }))
 	for b.Loop() {
-		d := openAs(b, Source{Path: filepath.Join(dir, "a.csv"), Spec: eventSpec()}, Options{})
+		d := openAs(b, Source{Path: job.Location(filepath.Join(dir, "a.csv")), Spec: eventSpec()}, Options{})
 		manifestOf(b, d)
 		loadAll(b, d)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	"parley/datashard/excerpt"
+	"parley/internal/job"
 	"parley/internal/process/panics"
 	"parley/internal/rows/table"
 )
@@ -57,7 +58,7 @@ func numberedFiles(t *testing.T, suffix, text string, rows, files int) (dir stri
 
 // excerptRows returns the numbers of the rows in an excerpt of numberedFiles, counted from 0.
 func excerptRows(t *testing.T, dir, where string, most int64) (rows []int, scale float64, err error) {
-	sc, err := OpenExcerpt(t.Context(), Source{Path: dir, Where: where, Fitted: new(FittedInput)}, Options{},
+	sc, err := OpenExcerpt(t.Context(), Source{Path: job.Location(dir), Where: where, Fitted: new(FittedInput)}, Options{},
 		excerpt.Limit{Rows: most, Cells: math.MaxInt32, Bytes: math.MaxInt32}, func(float64) {})
 	if err != nil {
 		return nil, 0, err

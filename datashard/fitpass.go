@@ -93,7 +93,7 @@ func (p *FitPass) Fit(ctx context.Context, s datastats.CategorySource) (encoded 
 	if err != nil {
 		return nil, nil, err
 	}
-	out := p.spooler.NewSpool(f.loader.source.Path, -1)
+	out := p.spooler.NewSpool(f.loader.source.Path.String(), -1)
 	bounds := []int64{0}
 	for _, partition := range partitions {
 		if _, err := out.Write(partition); err != nil {

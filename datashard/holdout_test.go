@@ -21,7 +21,7 @@ func describeHeldOut(t *testing.T, spec fitting.Spec, header string, row func(i 
 	}
 	spec.Rules, spec.Holdout, spec.FitsTrainingRows = feature.Rules, 0.25, true
 	path := write(t, "a.csv", strings.Join(lines, "\n")) + "/a.csv"
-	d, err := openAs(t, Source{Path: path, Format: "csv", Spec: spec}, Options{}).Describe(t.Context())
+	d, err := openAs(t, Source{Path: job.Location(path), Format: "csv", Spec: spec}, Options{}).Describe(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

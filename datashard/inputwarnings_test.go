@@ -15,13 +15,13 @@ import (
 func forModel(t *testing.T, trained, text string) *Scanner {
 	t.Helper()
 	m := manifestOf(t, openAs(t, labeledByY(write(t, "train.csv", trained), "csv"), Options{}))
-	d := openAs(t, Source{Path: write(t, "new.csv", text), Format: "csv", Unlabeled: true, Fitted: &FittedInput{Transform: m.Transform, Columns: m.Columns}}, Options{})
+	d := openAs(t, Source{Path: job.Location(write(t, "new.csv", text)), Format: "csv", Unlabeled: true, Fitted: &FittedInput{Transform: m.Transform, Columns: m.Columns}}, Options{})
 	manifestOf(t, d)
 	return d
 }
 
 func labeledByY(path, format string) Source {
-	return Source{Path: path, Format: format, Spec: fitting.Spec{Rules: job.Rules, Label: &job.Label{Column: "y"}}}
+	return Source{Path: job.Location(path), Format: format, Spec: fitting.Spec{Rules: job.Rules, Label: &job.Label{Column: "y"}}}
 }
 
 // sizeTable returns a table with the cells in its column size.

@@ -33,7 +33,7 @@ func TestFolderOfHadoop(t *testing.T) {
 	dir := folder(t, "_SUCCESS", "", "_committed_1", "{}", "n=7/part-0.csv", "y,x\n1,2\n", "n=7/part-1.csv", "", "n=__HIVE_DEFAULT_PARTITION__/part-0.csv", "y,x\n0,3\n")
 	spec := fitting.Spec{Label: &job.Label{Column: "y"}, Features: []job.Feature{{Numeric: "x", Scale: 1, Missing: "mean"}, {Numeric: "n", Scale: 1, Missing: "mean"}}}
 	for _, path := range []string{dir, filepath.Join(dir, "*/*")} {
-		d := openAs(t, Source{Path: path, Format: "csv", Spec: spec}, Options{})
+		d := openAs(t, Source{Path: job.Location(path), Format: "csv", Spec: spec}, Options{})
 		manifestOf(t, d)
 		if diff := cmp.Diff(&batch.CSR{Labels: []float32{1, 0}, Offsets: []uint32{0, 2, 5}, Columns: []uint32{0, 1, 0, 1, 2}, Values: []float32{2, 7, 3, 7, 1}}, all(t, d)); diff != "" {
 			t.Errorf("%s: %s", path, diff)

@@ -80,7 +80,7 @@ func expected(t *testing.T, name string) (all map[string]sparkRead) {
 // compareLake holds a version of a table against what Spark reads.
 func compareLake(t *testing.T, path, version string, remote objectstore.Remote, want sparkRead) {
 	t.Helper()
-	source := Source{Path: path, Version: job.TableVersion(version), Fitted: &FittedInput{}}
+	source := Source{Path: job.Location(path), Version: job.TableVersion(version), Fitted: &FittedInput{}}
 	columns, rows := lakeCells(t, openAs(t, source, Options{Remote: remote}))
 	if diff := cmp.Diff(want, sparkRead{columns, rows}); diff != "" {
 		t.Errorf("%s, version %q: -Spark +Parley\n%s", path, version, diff)
@@ -202,7 +202,7 @@ func TestLakeWithoutOldCommits(t *testing.T) {
 	removeAll(t, dir, "_delta_log/0000000000000000000[0-7].json")
 	compareLake(t, dir, "", nil, expected(t, "delta-name")[""])
 	removeAll(t, dir, "_delta_log/_sidecars/*")
-	refused(t, Source{Path: dir}, "lacks its file _delta_log/_sidecars/")
+	refused(t, Source{Path: job.Location(dir)}, "lacks its file _delta_log/_sidecars/")
 }
 
 // refused opens a source that cannot be read.
@@ -229,7 +229,7 @@ func TestDamagedLakes(t *testing.T) {
 	} {
 		dir := copied(t, c.table)
 		removeAll(t, dir, c.gone)
-		refused(t, Source{Path: dir}, c.want)
+		refused(t, Source{Path: job.Location(dir)}, c.want)
 	}
 }
 
@@ -237,12 +237,12 @@ func TestDamagedLakes(t *testing.T) {
 func TestPartsOfLakes(t *testing.T) {
 	table := filepath.Join(lakes, "iceberg-positions/data")
 	for _, path := range []string{table + "/data", table + "/data/*.parquet", "s3://bucket/iceberg-positions/data/data/", "s3://bucket/iceberg-positions/data/data/*.parquet"} {
-		refused(t, Source{Path: path}, "belongs to a table in the Iceberg format")
+		refused(t, Source{Path: job.Location(path)}, "belongs to a table in the Iceberg format")
 	}
 	refused(t, Source{Path: "lakes_test.go", Format: "csv", Version: "1"}, "is not a Delta or Iceberg table, so it has no versions")
-	refused(t, Source{Path: table, AsOf: "2001-01-01"}, "has no snapshot from 2001-01-01T00:00:00Z or before")
-	refused(t, Source{Path: table, Version: "1"}, "has no snapshot 1: the snapshots are")
-	refused(t, Source{Path: table, Version: "test"}, "has no branch or tag test: it has main")
+	refused(t, Source{Path: job.Location(table), AsOf: "2001-01-01"}, "has no snapshot from 2001-01-01T00:00:00Z or before")
+	refused(t, Source{Path: job.Location(table), Version: "1"}, "has no snapshot 1: the snapshots are")
+	refused(t, Source{Path: job.Location(table), Version: "test"}, "has no branch or tag test: it has main")
 	refused(t, Source{Path: lakes + "/delta-id/data", Version: "test"}, "the versions of a Delta table have numbers, not names such as test")
 }
 
@@ -252,18 +252,18 @@ func TestSelect(t *testing.T) {
 	for path, names := range map[string][]string{dir + "/x.csv": {"a", "c"}, dir + "/x.jsonl": {"a", "c"}, dir + "/k*/*": {"a", "k"}, lakes + "/delta-id/data": {"id", "city"}} {
 		selected := slices.Clone(names)
 		slices.Reverse(selected)
-		columns, rows := lakeCells(t, openAs(t, Source{Path: path, Select: selected, Fitted: &FittedInput{}}, Options{}))
+		columns, rows := lakeCells(t, openAs(t, Source{Path: job.Location(path), Select: selected, Fitted: &FittedInput{}}, Options{}))
 		if !slices.Equal(columns, names) || *rows[0][0] != "1" && *rows[0][0] != "0" {
 			t.Errorf("%s: %s", path, columns)
 		}
-		refused(t, Source{Path: path, Select: []string{"a", "nix"}}, `the selected column "`)
+		refused(t, Source{Path: job.Location(path), Select: []string{"a", "nix"}}, `the selected column "`)
 	}
 	_, rows := lakeCells(t, openAs(t, Source{Path: lakes + "/delta-id/data", Select: []string{"tags"},
 		Fitted: &FittedInput{}}, Options{}))
 	if !strings.HasSuffix(*rows[0][0], "|") {
 		t.Errorf("the first list of tags is %q", *rows[0][0])
 	}
-	refused(t, Source{Path: dir + "/x.csv", Select: []string{"a"}, Spec: fitting.Spec{Label: &job.Label{Column: "b"}}}, `"b"`)
+	refused(t, Source{Path: job.Location(dir + "/x.csv"), Select: []string{"a"}, Spec: fitting.Spec{Label: &job.Label{Column: "b"}}}, `"b"`)
 }
 
 // TestWhere compares every column of the tables with every value that it has. The rows must be
@@ -272,7 +272,7 @@ func TestWhere(t *testing.T) {
 	signs := map[string]func(order int) bool{"=": func(o int) bool { return o == 0 }, ">": func(o int) bool { return o > 0 }, "<=": func(o int) bool { return o <= 0 }}
 	for _, name := range tablesOf(t) {
 		path := filepath.Join(lakes, name, "data")
-		all := openAs(t, Source{Path: path, Fitted: &FittedInput{}}, Options{})
+		all := openAs(t, Source{Path: job.Location(path), Fitted: &FittedInput{}}, Options{})
 		columns, rows := lakeCells(t, all)
 		fewer := 0
 		for i, column := range columns {
@@ -297,7 +297,7 @@ func TestWhere(t *testing.T) {
 						}
 					}
 					where := fmt.Sprintf("`%s` %s %s", column, sign, literal)
-					d := openAs(t, Source{Path: path, Where: where, Fitted: &FittedInput{}}, Options{})
+					d := openAs(t, Source{Path: job.Location(path), Where: where, Fitted: &FittedInput{}}, Options{})
 					if len(d.listing.files) < len(all.listing.files) {
 						fewer++
 					}
@@ -314,7 +314,7 @@ func TestWhere(t *testing.T) {
 		if fewer == 0 && len(all.listing.files) > 1 {
 			t.Errorf("%s: all files are always opened", name)
 		}
-		refused(t, Source{Path: path, Where: "nix = 1"}, path+`: where: character 1, "nix = 1": there is no such column`)
+		refused(t, Source{Path: job.Location(path), Where: "nix = 1"}, path+`: where: character 1, "nix = 1": there is no such column`)
 	}
 	refused(t, Source{Path: "lakes_test.go", Format: "csv", Where: "a ="}, "where: character 4, the end: expected a number")
 }

@@ -54,7 +54,7 @@ func TestAppendedColumn(t *testing.T) {
 		"part-1.parquet", numbersFile(t, "new", []float64{3, 3}, "x", []float64{7, 8}, "y", []float64{0, 1}))
 	missing := job.Feature{Numeric: "new", Scale: 1, Missing: "mean"}
 	for name, features := range map[string][]job.Feature{"named": {{Numeric: "x", Scale: 1, Missing: "mean"}, missing}, "all": nil} {
-		d := openAs(t, Source{Path: dir, Spec: fitting.Spec{Label: &job.Label{Column: "y"}, Features: features, Rules: job.Rules}}, Options{})
+		d := openAs(t, Source{Path: job.Location(dir), Spec: fitting.Spec{Label: &job.Label{Column: "y"}, Features: features, Rules: job.Rules}}, Options{})
 		manifestOf(t, d)
 		rows := all(t, d)
 		if diff := cmp.Diff([]float32{5, 3, 1, 6, 3, 1, 7, 3, 8, 3}, rows.Values); diff != "" && name == "named" {
@@ -69,7 +69,7 @@ func TestAppendedColumn(t *testing.T) {
 // TestRenamedColumn refuses parts that share only half of their columns.
 func TestRenamedColumn(t *testing.T) {
 	dir := folder(t, "a.parquet", numbersFile(t, "y", []float64{0, 1}, "x", []float64{5, 6}), "b.parquet", numbersFile(t, "y", []float64{0, 1}, "z", []float64{5, 6}))
-	_, err := Open(t.Context(), Source{Path: dir, Spec: fitting.Spec{Label: &job.Label{Column: "y"}}}, Options{})
+	_, err := Open(t.Context(), Source{Path: job.Location(dir), Spec: fitting.Spec{Label: &job.Label{Column: "y"}}}, Options{})
 	if want := `b.parquet: has no column "x", which ` + filepath.Join(dir, "a.parquet") + " has"; err == nil || !strings.Contains(err.Error(), want) {
 		t.Error(err)
 	}
@@ -102,7 +102,7 @@ func TestColumnsByName(t *testing.T) {
 				return strings.Join(names, ",") + "\n" + row + row
 			}
 			dir := write(t, "a."+format, file(c.first, ones), "b."+format, file(c.second, twos))
-			d := openAs(t, Source{Path: dir, Format: format, Spec: fitting.Spec{Rules: job.Rules}}, Options{})
+			d := openAs(t, Source{Path: job.Location(dir), Format: format, Spec: fitting.Spec{Rules: job.Rules}}, Options{})
 			m, names := manifestOf(t, d), d.Schema().Columns()
 			var rows []string
 			err := d.last.Cells(t.Context(), table.FirstColumns(len(names)), func(b *table.Batch, _ int64) error {
@@ -141,7 +141,7 @@ func TestAddedColumnKeepsItsType(t *testing.T) {
 	cells := []float64{0, 1}
 	dir := write(t, "a.parquet", numbersFile(t, "n", cells, "at", cells, "LABEL", cells), "b.parquet", string(typed))
 	for rules, want := range map[compat.DataRules]cell.Reading{7: cell.Undecided, job.Rules: cell.AsCategory} {
-		d := openAs(t, Source{Path: dir, Format: "parquet", Spec: fitting.Spec{Rules: rules}}, Options{})
+		d := openAs(t, Source{Path: job.Location(dir), Format: "parquet", Spec: fitting.Spec{Rules: rules}}, Options{})
 		kinds := manifestOf(t, d).Kinds
 		if kinds["code"] != string(want) || kinds["at"] != string(cell.Undecided) { // the files disagree about at
 			t.Errorf("rules %d: %q", rules, kinds)
@@ -152,7 +152,7 @@ func TestAddedColumnKeepsItsType(t *testing.T) {
 // TestFilterOnAddedColumn: the rows of a file that lacks the column of a condition do not meet it.
 func TestFilterOnAddedColumn(t *testing.T) {
 	dir := write(t, "a.csv", "c,y\na,1\n", "b.csv", "c,y,fee\nb,1,5\nc,0,1\n")
-	if got := cellsOf(t, Source{Path: dir, Format: "csv", Where: "fee > 2"}, rawfile.DefaultLimits); !slices.Equal(got, []string{"b"}) {
+	if got := cellsOf(t, Source{Path: job.Location(dir), Format: "csv", Where: "fee > 2"}, rawfile.DefaultLimits); !slices.Equal(got, []string{"b"}) {
 		t.Errorf("%q", got)
 	}
 }

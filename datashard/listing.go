@@ -42,8 +42,7 @@ import (
 
 // Listing holds the files of a source and their format. It is immutable. NewScanner takes ownership of its files.
 type Listing struct {
-	source     *Source             // a copy of the caller's, with the detected format and without secrets
-	addresses  addresses           // those of the caller's source in full, only to open them
+	source *Source // a copy of the caller's, with the detected format
 	policy     *columnuse.Policy   // decides how the source's columns are read
 	access     *objectstore.Access // opens files and URLs, as options allows
 	options    Options             // with their defaults
@@ -63,7 +62,7 @@ type Listing struct {
 func newListing(source Source, options Options) (*Listing, error) {
 	if format.Named(source.Format) == nil && source.Format != "" {
 		return nil, param.Errorf(param.Invalid, "%s: unknown format %s: the formats are %s",
-			job.Shown(source.Path), table.Quote(source.Format), strings.Join(format.Names(), ", "))
+			source.Path, table.Quote(source.Format), strings.Join(format.Names(), ", "))
 	}
 	l := &Listing{options: options.withDefaults(), sizes: rawfile.DefaultLimits}
 	l.access = l.options.access()
@@ -71,8 +70,7 @@ func newListing(source Source, options Options) (*Listing, error) {
 	// current data rules. The exception is an interrupted job of an earlier release, which must find the rows that it
 	// has begun with.
 	matchesNames := source.Fitted != nil || source.Spec.Stream || source.Spec.Rules.Has(compat.ColumnsByName)
-	l.addresses = addresses{source.Path, source.Labels, source.Vocab, source.Classes}
-	l.source = new(source.withAddresses(l.addresses.shown()))
+	l.source = &source
 	l.policy = columnuse.NewPolicy(source.request(), matchesNames)
 	return l, nil
 }
@@ -90,9 +88,9 @@ func (l *Listing) decoderConfig(spooler *spool.Spooler) decoder.Config {
 		Stored:    l.format,
 		Lake:      l.lake,
 		Keys:      columnuse.PartitionKeys{Names: l.keyNames, Outer: l.outerKeys},
-		Labels:    l.addresses.labels,
-		Vocab:     l.addresses.vocab,
-		ClassFile: l.addresses.classes,
+		Labels:    l.source.Labels.Full(),
+		Vocab:     l.source.Vocab.Full(),
+		ClassFile: l.source.Classes.Full(),
 		Policy:    l.policy,
 		Where:     l.where,
 		InOrder:   l.source.InOrder,
@@ -115,7 +113,7 @@ func List(ctx context.Context, source Source, options Options) (*Listing, error)
 	// selected says which key=value directories are read, such as only the last few with last_partitions.
 	selected := source.Partitions()
 	if source.Format == job.Documents ||
-		source.Format == "" && location.HoldsDocuments(l.access, source.Path, selected) {
+		source.Format == "" && location.HoldsDocuments(l.access, source.Path.Full(), selected) {
 		return l, l.listDocuments(ctx)
 	}
 	folder, err := l.findFiles(ctx)
@@ -158,14 +156,14 @@ func (l *Listing) findFormatAndKeys(ctx context.Context, folder *laketable.Root)
 		l.files, err = l.openLake(ctx, folder)
 	// With FormatByName, Format is only a fallback for files whose names do not tell theirs.
 	case s.Format == "", s.FormatByName && slices.ContainsFunc(l.files, namesFormat):
-		s.Format, err = location.DetectFormat(ctx, s.Path, l.files, l.access)
+		s.Format, err = location.DetectFormat(ctx, s.Path.String(), l.files, l.access)
 	}
 	if err != nil {
 		return err
 	}
 	l.format = format.Named(s.Format)
 	if s.Where != "" && folder == nil { // a table applies the condition itself
-		if l.where, err = rowfilter.Parse(s.Path, s.Where, l.format); err != nil {
+		if l.where, err = rowfilter.Parse(s.Path.String(), s.Where, l.format); err != nil {
 			return err
 		}
 		// If the directories of the files already ensure the condition, no row has to be tested.
@@ -175,7 +173,7 @@ func (l *Listing) findFormatAndKeys(ctx context.Context, folder *laketable.Root)
 	}
 	// The files of group sizes are read only for a ranking (data.group), or if the caller wants the query id back.
 	if s.Format == "libsvm" && (s.Spec.Group != "" || slices.Contains(s.Keep, job.QueryColumn)) {
-		location.AttachQueryFiles(ctx, l.addresses.path, l.files, queryFiles, l.access)
+		location.AttachQueryFiles(ctx, l.source.Path.Full(), l.files, queryFiles, l.access)
 	}
 	l.selectKeys()
 	return nil
@@ -229,7 +227,7 @@ func (l *Listing) listDocuments(ctx context.Context) (err error) {
 	if l.source.LastPartitions > 0 {
 		return param.Errorf(param.Invalid, "%s: documents have no partitions: remove last_partitions", l.source.Path)
 	}
-	l.files, l.skipped, err = location.DocumentGroups(ctx, l.addresses.path, l.access)
+	l.files, l.skipped, err = location.DocumentGroups(ctx, l.source.Path.Full(), l.access)
 	if err != nil {
 		return err
 	}
@@ -241,7 +239,7 @@ func (l *Listing) listDocuments(ctx context.Context) (err error) {
 // openLake reads a table's metadata, and returns the locations of its selected data files.
 func (l *Listing) openLake(ctx context.Context, folder *laketable.Root) (_ []location.File, err error) {
 	s := l.source
-	l.lake, err = folder.Read(ctx, laketable.Query{Path: s.Path, Version: s.Version, AsOf: s.AsOf, Where: s.Where})
+	l.lake, err = folder.Read(ctx, laketable.Query{Path: s.Path.String(), Version: s.Version, AsOf: s.AsOf, Where: s.Where})
 	if err != nil {
 		return nil, err
 	}
@@ -257,7 +255,7 @@ func (l *Listing) openLake(ctx context.Context, folder *laketable.Root) (_ []loc
 	if err != nil {
 		return nil, err
 	}
-	l.partitions = describePartitions(s.Path, choice, gaps)
+	l.partitions = describePartitions(s.Path.String(), choice, gaps)
 	l.warnOfEmptyPartitions(choice.Key, empty)
 	return location.OfTable(l.lake), nil
 }
@@ -337,14 +335,14 @@ func (l *Listing) prepareSelection(ctx context.Context, files Selection) (err er
 		l.format = format.Named("parquet")
 		t := *files.Table // a condition changes it
 		t.Parts = slices.Clone(t.Parts)
-		l.lake, err = laketable.New(&t, files.Directory, laketable.Query{Path: l.source.Path, Where: l.source.Where})
+		l.lake, err = laketable.New(&t, files.Directory, laketable.Query{Path: l.source.Path.String(), Where: l.source.Where})
 		if err == nil {
 			l.files = location.OfTable(l.lake)
 		}
 		return err
 	}
 	if len(l.files) == 0 {
-		return noRowsError(l.source.Path)
+		return noRowsError(l.source.Path.String())
 	}
 	// SameKeys drops empty files, and checks that the others have the same partition keys.
 	found, err := location.SameKeys(l.files)

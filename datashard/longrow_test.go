@@ -6,12 +6,13 @@ import (
 	"strings"
 	"testing"
 
+	"parley/internal/job"
 	"parley/internal/plan"
 )
 
 // openWithShortRows opens a compressed file whose rows may have 2 MiB, which is above fileheader.HeadBytes, as the real limit is.
 func openWithShortRows(t *testing.T, name, format, content string) error {
-	source := Source{Path: filepath.Join(write(t, name, content), name), Format: format}
+	source := Source{Path: job.Location(filepath.Join(write(t, name, content), name)), Format: format}
 	sc, err := Start(t.Context(), source, Options{MemoryLimit: 1 << 20})
 	if err != nil {
 		t.Fatal(err)

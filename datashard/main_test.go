@@ -16,6 +16,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"go.uber.org/goleak"
 
+	"parley/internal/job"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
 )
@@ -37,7 +38,7 @@ func write(t testing.TB, files ...string) (dir string) {
 // open opens a dataset for the duration of the test.
 func open(t testing.TB, path string, options Options) *Scanner {
 	t.Helper()
-	d, err := Open(context.Background(), Source{Path: path, Format: "libsvm"}, options)
+	d, err := Open(context.Background(), Source{Path: job.Location(path), Format: "libsvm"}, options)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 
 // TestFilesShareTheirHeader: a header for each of thousands of small files would take more memory than their rows.
 func TestFilesShareTheirHeader(t *testing.T) {
-	d, err := Start(t.Context(), Source{Path: listFiles(t, "parquet", listRows(4), 2), Spec: listSpec()}, Options{})
+	d, err := Start(t.Context(), Source{Path: job.Location(listFiles(t, "parquet", listRows(4), 2)), Spec: listSpec()}, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,8 +32,8 @@ func TestFilesShareTheirHeader(t *testing.T) {
 
 func TestManyTextFilesAreNotKeptOpen(t *testing.T) {
 	rows, spec := listRows(decoder.MaxOpenSplits+10), listSpec(job.Feature{Numeric: "e"})
-	many := openAs(t, Source{Path: listFiles(t, "jsonl", rows, 1), Spec: spec}, Options{})
-	one := openAs(t, Source{Path: listFiles(t, "jsonl", rows, len(rows)), Spec: spec}, Options{})
+	many := openAs(t, Source{Path: job.Location(listFiles(t, "jsonl", rows, 1)), Spec: spec}, Options{})
+	one := openAs(t, Source{Path: job.Location(listFiles(t, "jsonl", rows, len(rows))), Spec: spec}, Options{})
 	if a, b := manifestOf(t, many), manifestOf(t, one); a.SHA256 != b.SHA256 || string(a.Transform) != string(b.Transform) {
 		t.Error("many files give other rows than one")
 	}

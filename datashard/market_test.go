@@ -6,13 +6,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"parley/internal/job"
 )
 
 // TestLongerDictionary: a model takes documents that declare fewer words than their dictionary has. A job does not.
 func TestLongerDictionary(t *testing.T) {
 	dir := write(t, "a.mm", "%%MatrixMarket matrix coordinate real general\n1 2 2\n1 1 5\n1 2 7\n",
 		"words", "9\n2\ta\t4\n1\tb\t1\n0\tc\t1\n")
-	source := Source{Path: filepath.Join(dir, "a.mm"), Vocab: filepath.Join(dir, "words"), Unlabeled: true}
+	source := Source{Path: job.Location(filepath.Join(dir, "a.mm")), Vocab: job.Location(filepath.Join(dir, "words")), Unlabeled: true}
 	if got := outcome(t, source); !strings.Contains(got, "id2word") {
 		t.Errorf("without a model: %s", got)
 	}

@@ -30,7 +30,7 @@ func TestModuleRowsAreThoseOfANaiveEncoder(t *testing.T) {
 	spec.Holdout, spec.MinCount = 0.2, 2
 	naive, transforms := fitNaively(rows, spec), map[string]bool{}
 	for _, format := range []string{"csv", "jsonl", "parquet"} {
-		d := openAs(t, Source{Path: visitFiles(t, format, rows, 700), Spec: spec}, Options{})
+		d := openAs(t, Source{Path: job.Location(visitFiles(t, format, rows, 700)), Spec: spec}, Options{})
 		m := manifestOf(t, d)
 		naive.check(t, format, rows, true, loadAll(t, d))
 		transforms[string(m.Transform)] = true
@@ -41,12 +41,12 @@ func TestModuleRowsAreThoseOfANaiveEncoder(t *testing.T) {
 		}
 
 		path := visitFiles(t, format, fresh, len(fresh))
-		test := openAs(t, Source{Path: path, Spec: visitSpec(), Test: true}, Options{})
+		test := openAs(t, Source{Path: job.Location(path), Spec: visitSpec(), Test: true}, Options{})
 		panics.Must(test.DescribeAs(t.Context(), m))
 		naive.check(t, format+" test", fresh, true, loadAll(t, test))
 		for _, labeled := range []bool{true, false} {
 			fitted := &FittedInput{Transform: m.Transform, Columns: m.Columns}
-			scored := openAs(t, Source{Path: path, Fitted: fitted, Unlabeled: !labeled}, Options{})
+			scored := openAs(t, Source{Path: job.Location(path), Fitted: fitted, Unlabeled: !labeled}, Options{})
 			manifestOf(t, scored)
 			naive.check(t, fmt.Sprint(format, " for a model, labeled: ", labeled), fresh, labeled, loadAll(t, scored))
 		}
@@ -60,7 +60,7 @@ func TestModuleRowsAreThoseOfANaiveEncoder(t *testing.T) {
 func TestModuleCountsEachRowOfACode(t *testing.T) {
 	rows, spec := visits(4, 1000), visitSpec()
 	spec.MinCount = 23
-	d := openAs(t, Source{Path: visitFiles(t, "parquet", rows, len(rows)), Spec: spec}, Options{})
+	d := openAs(t, Source{Path: job.Location(visitFiles(t, "parquet", rows, len(rows))), Spec: spec}, Options{})
 	manifestOf(t, d)
 	fitNaively(rows, spec).check(t, "parquet", rows, true, loadAll(t, d))
 }
@@ -71,7 +71,7 @@ func TestModuleWordsSurviveCachesAndPeers(t *testing.T) {
 	for i, bits := range []int64{0x7F800001, -1, 0x7FA00000_80000000, 0x7F800000_7F7FFFFF} {
 		rows[i].Count = bits
 	}
-	naive, source := fitNaively(rows, spec), Source{Path: visitFiles(t, "csv", rows, len(rows)), Spec: spec}
+	naive, source := fitNaively(rows, spec), Source{Path: job.Location(visitFiles(t, "csv", rows, len(rows))), Spec: spec}
 	cache := panics.Must(shardcache.Open(t.TempDir(), 1<<30, time.Now))
 	d := openAs(t, source, Options{Blocks: cache, CacheBytes: -1})
 	manifestOf(t, d)
@@ -95,7 +95,7 @@ func TestModuleWordsSurviveCachesAndPeers(t *testing.T) {
 }
 
 func TestModuleDecisionsAndInputs(t *testing.T) {
-	m := manifestOf(t, openAs(t, Source{Path: visitFiles(t, "parquet", visits(1, 100), 100), Spec: visitSpec()}, Options{}))
+	m := manifestOf(t, openAs(t, Source{Path: job.Location(visitFiles(t, "parquet", visits(1, 100), 100)), Spec: visitSpec()}, Options{}))
 	var got []string
 	for _, d := range datastats.DecisionsOf(m.Decisions) {
 		d.Missing = 0
@@ -124,7 +124,7 @@ func TestModuleWithUnknownArguments(t *testing.T) {
 	file := csvOfV("a", "b")
 	for want, spec := range map[string]fitting.Spec{"": specOfV(), "model.lengths.v": specOfV(asTable, asList)} {
 		spec.Module.Arguments = nil
-		m, found, err := openAs(t, Source{Path: write(t, file[:]...), Spec: spec}, Options{}).Findings(t.Context(), nil)
+		m, found, err := openAs(t, Source{Path: job.Location(write(t, file[:]...)), Spec: spec}, Options{}).Findings(t.Context(), nil)
 		if err == nil {
 			_, err = found.Train(m)
 		}
@@ -188,7 +188,7 @@ func parquetOfV[T any](values ...T) [2]string {
 // readV returns the type of v and its values in each row, or the error. like is nil for training data.
 func readV(t *testing.T, file [2]string, spec fitting.Spec, like *plan.Manifest) (string, *plan.Manifest) {
 	t.Helper()
-	d, err := Open(t.Context(), Source{Path: filepath.Join(write(t, file[:]...), file[0]), Spec: spec}, Options{})
+	d, err := Open(t.Context(), Source{Path: job.Location(filepath.Join(write(t, file[:]...), file[0])), Spec: spec}, Options{})
 	if err != nil {
 		return err.Error(), nil
 	}
@@ -334,7 +334,7 @@ func TestModuleErrors(t *testing.T) {
 
 func TestModuleFiltersAndPartitions(t *testing.T) {
 	dir := write(t, "a.csv", "k,v\n1,a\n2,b\n3,c\n")
-	d := openAs(t, Source{Path: dir, Where: "k > 1", Spec: specOfV(asTable)}, Options{})
+	d := openAs(t, Source{Path: job.Location(dir), Where: "k > 1", Spec: specOfV(asTable)}, Options{})
 	manifestOf(t, d)
 	if got := fmt.Sprint(wordsOf(t, loadAll(t, d)...)); got != "[[2] [3]]" {
 		t.Errorf("the filtered rows are %s", got)
@@ -345,7 +345,7 @@ func TestModuleFiltersAndPartitions(t *testing.T) {
 	for _, day := range []string{"day=3", "day=4"} {
 		writeBelow(t, dir, filepath.Join("t", day, file[0]), file[1])
 	}
-	d = openAs(t, Source{Path: filepath.Join(dir, "t"), Where: "k = 1", Spec: spec}, Options{})
+	d = openAs(t, Source{Path: job.Location(filepath.Join(dir, "t")), Where: "k = 1", Spec: spec}, Options{})
 	manifestOf(t, d)
 	if got := fmt.Sprint(wordsOf(t, loadAll(t, d)...)); got != "[[0 0 7 0 3 0] [0 0 7 0 4 0]]" {
 		t.Errorf("the rows of the partitions are %s", got)
@@ -356,7 +356,7 @@ func TestModuleCountsUnseenIDs(t *testing.T) {
 	spec := specOfV(asTable, asList)
 	_, m := readV(t, csvOfV("a|b"), spec, nil)
 	file := csvOfV("x|y", "a|x", "", "b")
-	d := openAs(t, Source{Path: write(t, file[:]...), Fitted: &FittedInput{Transform: m.Transform}, Unlabeled: true}, Options{})
+	d := openAs(t, Source{Path: job.Location(write(t, file[:]...)), Fitted: &FittedInput{Transform: m.Transform}, Unlabeled: true}, Options{})
 	manifestOf(t, d)
 	rows, unseen := all(t, d), panics.Must(feature.Decode(m.Transform)).NewUnseen()
 	for row := range rows.Rows() {
@@ -379,7 +379,7 @@ func TestModuleWarnsOfUnseenHeldOutIDs(t *testing.T) {
 }
 
 func TestModuleTransformIsValidated(t *testing.T) {
-	m := manifestOf(t, openAs(t, Source{Path: visitFiles(t, "csv", visits(1, 100), 100), Spec: visitSpec()}, Options{}))
+	m := manifestOf(t, openAs(t, Source{Path: job.Location(visitFiles(t, "csv", visits(1, 100), 100)), Spec: visitSpec()}, Options{}))
 	for old, changed := range map[string]string{
 		`"type":"integer"`: `"type":"long"`, `"dictionary":2`: `"dictionary":3`, `"name":"price"`: `"name":"count"`,
 		`"length":4`: `"length":5`, `["bias","item"]`: `["item","bias"]`, `"values":["u0"`: `"values":["z"`,

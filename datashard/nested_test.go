@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"parley/internal/job"
 )
 
 func TestSkippedDirectoriesAreReported(t *testing.T) {
@@ -12,7 +14,7 @@ func TestSkippedDirectoriesAreReported(t *testing.T) {
 	if err := os.CopyFS(dir, fstest.MapFS{"a.svm": rows, "2026/07/b.svm": rows, "empty/_SUCCESS": rows}); err != nil {
 		t.Fatal(err)
 	}
-	d, err := Start(t.Context(), Source{Path: dir}, Options{})
+	d, err := Start(t.Context(), Source{Path: job.Location(dir)}, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/datashard/rowcache"
+	"parley/internal/job"
 )
 
 // TestParseAhead: the rows that a trainer has parsed ahead are the holder's, and need no request when they are loaded.
@@ -17,7 +18,7 @@ func TestParseAhead(t *testing.T) {
 		maxBytes          int64
 		stopped, requests bool
 	}{{1 << 20, false, false}, {1 << 20, true, true}, {1, false, true}} {
-		cluster := newTrainers(t, Source{Path: path, Spec: salesSpec()}, 3, 1<<20)
+		cluster := newTrainers(t, Source{Path: job.Location(path), Spec: salesSpec()}, 3, 1<<20)
 		m := cluster.describe()
 		holder, reader := cluster.all[m.Splits[0].Holder[0]-'0'].last, cluster.all[2].last
 		var stop, requested atomic.Bool

@@ -61,14 +61,14 @@ func (l *Listing) findFiles(ctx context.Context) (*laketable.Root, error) {
 	var empty []string
 	known := map[string]bool{}
 	for {
-		found, err := location.Find(ctx, l.addresses.path, selector, l.access)
+		found, err := location.Find(ctx, l.source.Path.Full(), selector, l.access)
 		l.files = found.Files
 		l.skipped = found.Skipped
 		if err != nil || found.Table != nil {
 			return found.Table, err
 		}
 		// A job that has pinned its files has checked them already, and a user who names one file wants that file.
-		if err := l.choosePartitions(selector); err != nil || s.Pin != "" || l.files[0].Path == s.Path {
+		if err := l.choosePartitions(selector); err != nil || s.Pin != "" || l.files[0].Path == s.Path.String() {
 			return nil, err
 		}
 		if err := location.CheckCommitted(l.files, s.LastPartitions > 0); err != nil || s.LastPartitions == 0 {
@@ -131,7 +131,7 @@ func (l *Listing) choosePartitions(selector *partition.Selector) error {
 	files := make([]partition.File, len(l.files))
 	for i := range l.files {
 		f := &l.files[i]
-		f.Partition = location.PartitionOf(f, l.source.Path)
+		f.Partition = location.PartitionOf(f, l.source.Path.String())
 		files[i] = partition.File{Name: f.Path, Path: f.Partition}
 		// If the files have different keys, they cannot be ordered by partition. last_partitions then fails, and
 		// otherwise all files stay, as data without partitions.
@@ -143,7 +143,7 @@ func (l *Listing) choosePartitions(selector *partition.Selector) error {
 		}
 	}
 	// The choice marks the files to keep, and Chosen divides any list that has an element for each file by these marks.
-	c, err := selector.Choose(l.source.Path, files)
+	c, err := selector.Choose(l.source.Path.String(), files)
 	if err != nil {
 		return err
 	}
@@ -152,7 +152,7 @@ func (l *Listing) choosePartitions(selector *partition.Selector) error {
 	location.Close(dropped)
 	files, _ = laketable.Chosen(c, files)
 	// The gaps are the months, days or hours that are missing between the first and the last chosen partition.
-	l.partitions = describePartitions(l.source.Path, c, selector.Gaps(laketable.PathsOf(files)))
+	l.partitions = describePartitions(l.source.Path.String(), c, selector.Gaps(laketable.PathsOf(files)))
 	l.partitions.pin = partition.PinOf(files)
 	return nil
 }

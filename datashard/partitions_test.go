@@ -101,11 +101,11 @@ func TestPruningKeepsTheRows(t *testing.T) {
 	for seed := range uint64(4) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		lake, flat := randomLake(t, r)
-		_, all := selectedIDs(t, Source{Path: lake})
+		_, all := selectedIDs(t, Source{Path: job.Location(lake)})
 		for i := range 60 {
 			where, path := randomCondition(r, 3), []string{lake, lake + "/*/*/h=*/*.csv"}[i%2]
-			want, _ := selectedIDs(t, Source{Path: flat, Where: where})
-			got, files := selectedIDs(t, Source{Path: path, Where: where})
+			want, _ := selectedIDs(t, Source{Path: job.Location(flat), Where: where})
+			got, files := selectedIDs(t, Source{Path: job.Location(path), Where: where})
 			if !slices.Equal(got, want) {
 				t.Fatalf("seed %d, %s where %s: got the rows %v, want %v", seed, path, where, got, want)
 			}
@@ -136,14 +136,14 @@ func describeSource(t *testing.T, source Source) *plan.Manifest {
 func TestEmptyPartitionInTheWindow(t *testing.T) {
 	lake := dailyLake(t, 1, 2, 3)
 	writeBelow(t, lake, "dt=2026-03-03/b.csv", "y,x\n", "dt=2026-03-04/a.csv", "y,x\n")
-	m := describeSource(t, Source{Path: lake, LastPartitions: 3})
+	m := describeSource(t, Source{Path: job.Location(lake), LastPartitions: 3})
 	if len(m.Warnings) != 1 || !strings.Contains(m.Warnings[0].Message, "the files of dt=2026-03-04 have no rows") {
 		t.Errorf("the warnings are %v", m.Warnings)
 	}
 	if want := "dt=2026-03-01..2026-03-03"; m.Window.String() != want {
 		t.Errorf("the window is %v, want %s", m.Window, want)
 	}
-	if m = describeSource(t, Source{Path: lake, LastPartitions: 2, Where: "x > 2 and dt < '2026-03-04'"}); len(m.Warnings) > 0 {
+	if m = describeSource(t, Source{Path: job.Location(lake), LastPartitions: 2, Where: "x > 2 and dt < '2026-03-04'"}); len(m.Warnings) > 0 {
 		t.Errorf("rows that the condition leaves out give %v", m.Warnings)
 	}
 }
@@ -158,7 +158,7 @@ func TestEmptyPartitionOfATable(t *testing.T) {
 		log += fmt.Sprintf("\n"+`{"add":{"path":%q,"partitionValues":{"day":"%d"},"size":1,"dataChange":true}}`, name, f.day)
 	}
 	writeBelow(t, dir, "_delta_log/00000000000000000000.json", log)
-	m := describeSource(t, Source{Path: dir, LastPartitions: 2})
+	m := describeSource(t, Source{Path: job.Location(dir), LastPartitions: 2})
 	if m.Window.String() != "day=2..4" || m.Rows != 6 {
 		t.Errorf("the window is %v, with %d rows", m.Window, m.Rows)
 	}
@@ -183,7 +183,7 @@ func TestUnfinishedPartitions(t *testing.T) {
 			writeBelow(t, lake, name, rows)
 		}
 		for _, path := range []string{lake, lake + "/dt=*/*.csv"} {
-			_, err := List(t.Context(), Source{Path: path, Where: c.where}, Options{})
+			_, err := List(t.Context(), Source{Path: job.Location(path), Where: c.where}, Options{})
 			if (err == nil) != (c.refusal == "") || !strings.Contains(fmt.Sprint(err), c.refusal) {
 				t.Errorf("%s in %s: the error is %v, want %q", c.files, path, err, c.refusal)
 			}
@@ -194,7 +194,7 @@ func TestUnfinishedPartitions(t *testing.T) {
 // TestHashOfPartitionValues: it changes with the values of the rows, and not with their files or the dataset's place.
 func TestHashOfPartitionValues(t *testing.T) {
 	hashOf := func(files ...string) string {
-		return describeSource(t, Source{Path: writeBelow(t, t.TempDir(), files...)}).PartitionsSHA256
+		return describeSource(t, Source{Path: job.Location(writeBelow(t, t.TempDir(), files...))}).PartitionsSHA256
 	}
 	const one, two = "y,x\n1,2\n", "y,x\n1,2\n1,2\n"
 	first := hashOf("s=a/0.csv", two, "s=b/0.csv", one)
@@ -210,8 +210,8 @@ func TestLastPartitions(t *testing.T) {
 	lake := dailyLake(t, 2, 3, 4, 6)
 	writeBelow(t, lake, "dt=2026-03-01/broken.csv.gz", "\x1f\x8b", "dt=2026-03-01/notes/a.txt", "x",
 		"dt=2026-03-02/b.csv", "y,x,old\n1,1,1\n", "dt=2026-03-07/_SUCCESS", "")
-	last := describeSource(t, Source{Path: lake, LastPartitions: 3})
-	written := describeSource(t, Source{Path: lake, Where: "dt >= '2026-03-03'"})
+	last := describeSource(t, Source{Path: job.Location(lake), LastPartitions: 3})
+	written := describeSource(t, Source{Path: job.Location(lake), Where: "dt >= '2026-03-03'"})
 	for _, m := range []*plan.Manifest{last, written} {
 		if want := (plan.Window{Key: "dt", First: "2026-03-03", Last: "2026-03-06", Partitions: 3}); *m.Window != want {
 			t.Errorf("the window is %+v", m.Window)
@@ -223,7 +223,7 @@ func TestLastPartitions(t *testing.T) {
 	if last.SHA256 != written.SHA256 || string(last.Transform) != string(written.Transform) {
 		t.Error("last_partitions gives other data than the same window by where")
 	}
-	_, files, err := ListUpload(t.Context(), Source{Path: lake, LastPartitions: 1})
+	_, files, err := ListUpload(t.Context(), Source{Path: job.Location(lake), LastPartitions: 1})
 	if want := []string{filepath.Join(lake, "dt=2026-03-06/a.csv")}; !slices.Equal(files, want) || err != nil {
 		t.Errorf("%q would be uploaded: %v", files, err)
 	}
@@ -237,13 +237,13 @@ func TestPinnedJobIgnoresNewFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := describeSource(t, Source{Path: lake, LastPartitions: 2})
+	m := describeSource(t, Source{Path: job.Location(lake), LastPartitions: 2})
 	writeBelow(t, lake, "dt=2026-03-04/a.csv", "y,x\n1,1\n", "dt=2026-03-03/late.csv", "y,x\n1,1\n")
 	pinned := plan.TablesOf(m, m).Pin(j)
 	if !pinned.SameSettings(j) {
 		t.Error("the pin makes it another job")
 	}
-	again := describeSource(t, Source{Path: lake, LastPartitions: 2, Pin: pinned.Data.Train.Pin})
+	again := describeSource(t, Source{Path: job.Location(lake), LastPartitions: 2, Pin: pinned.Data.Train.Pin})
 	if again.SHA256 != m.SHA256 {
 		t.Errorf("the pinned job reads %v, not %v", again.Files, m.Files)
 	}
@@ -253,10 +253,10 @@ func TestKeysInThePath(t *testing.T) {
 	lake := dailyLake(t, 1, 2)
 	day := filepath.Join(lake, "dt=2026-03-02")
 	features := []job.Feature{{Category: "dt"}, {Numeric: "x"}}
-	m := describeSource(t, Source{Path: lake, Spec: fitting.Spec{Features: features}})
+	m := describeSource(t, Source{Path: job.Location(lake), Spec: fitting.Spec{Features: features}})
 	score := func(path, where string) string {
 		fitted := &FittedInput{Transform: m.Transform, Columns: m.Columns}
-		d := openAs(t, Source{Path: path, Where: where, Fitted: fitted}, Options{})
+		d := openAs(t, Source{Path: job.Location(path), Where: where, Fitted: fitted}, Options{})
 		manifestOf(t, d)
 		rows := all(t, d)
 		return fmt.Sprint(rows.Columns, rows.Values)
@@ -268,17 +268,17 @@ func TestKeysInThePath(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", path, got, want)
 		}
 	}
-	if names := describeSource(t, Source{Path: day}).Names; !slices.Equal(names, []string{"y", "x"}) {
+	if names := describeSource(t, Source{Path: job.Location(day)}).Names; !slices.Equal(names, []string{"y", "x"}) {
 		t.Errorf("a job that infers its features trains on %q", names)
 	}
-	if names := describeSource(t, Source{Path: day, Test: true}).Names; !slices.Contains(names, "dt") {
+	if names := describeSource(t, Source{Path: job.Location(day), Test: true}).Names; !slices.Contains(names, "dt") {
 		t.Errorf("its test data has only %q", names)
 	}
 }
 
 func TestOnlyTestDataMayLackIgnoredColumns(t *testing.T) {
 	spec := fitting.Spec{Rules: feature.Rules, Features: []job.Feature{{Ignore: "dt", More: []string{"id", "note_*"}}}}
-	source := Source{Path: filepath.Join(write(t, "a.csv", "y,x,id\n0,1,1\n1,2,2\n"), "a.csv"), Spec: spec}
+	source := Source{Path: job.Location(filepath.Join(write(t, "a.csv", "y,x,id\n0,1,1\n1,2,2\n"), "a.csv")), Spec: spec}
 	if _, err := Open(t.Context(), source, Options{}); err == nil || !strings.Contains(err.Error(), `no column "dt"`) {
 		t.Errorf("training data: %v", err)
 	}
@@ -290,18 +290,18 @@ func TestOnlyTestDataMayLackIgnoredColumns(t *testing.T) {
 
 func TestLastPartitionsOfTables(t *testing.T) {
 	delta := filepath.Join(lakes, "delta-name", "data")
-	l, err := List(t.Context(), Source{Path: delta, LastPartitions: 2}, Options{})
+	l, err := List(t.Context(), Source{Path: job.Location(delta), LastPartitions: 2}, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	w := l.Window()
-	got, _ := selectedIDs(t, Source{Path: delta, LastPartitions: 2})
-	want, _ := selectedIDs(t, Source{Path: delta, Where: "city >= '" + w.First + "'"})
-	whole, _ := selectedIDs(t, Source{Path: delta})
+	got, _ := selectedIDs(t, Source{Path: job.Location(delta), LastPartitions: 2})
+	want, _ := selectedIDs(t, Source{Path: job.Location(delta), Where: "city >= '" + w.First + "'"})
+	whole, _ := selectedIDs(t, Source{Path: job.Location(delta)})
 	if w.Key != "city" || w.Partitions != 2 || !slices.Equal(got, want) || len(got) == len(whole) {
 		t.Errorf("the window %+v has the rows %v, want %v of %v", w, got, want, whole)
 	}
-	_, uploaded, err := ListUpload(t.Context(), Source{Path: delta, LastPartitions: 2})
+	_, uploaded, err := ListUpload(t.Context(), Source{Path: job.Location(delta), LastPartitions: 2})
 	for i := range l.lake.All {
 		path := l.lake.PathOf(&l.lake.All[i])
 		isRead := slices.ContainsFunc(l.files, func(f location.File) bool { return f.Path == path })
@@ -309,10 +309,10 @@ func TestLastPartitionsOfTables(t *testing.T) {
 			t.Errorf("%s is read: %t, but not uploaded accordingly: %v", path, isRead, err)
 		}
 	}
-	_, err = openAs(t, Source{Path: delta, Where: "city = 'Atlantis'"}, Options{}).Scan(t.Context())
+	_, err = openAs(t, Source{Path: job.Location(delta), Where: "city = 'Atlantis'"}, Options{}).Scan(t.Context())
 	if !errors.Is(err, ErrNoRows) || !strings.Contains(err.Error(), "the partitions are city=") {
 		t.Errorf("a condition that no partition meets: %v", err)
 	}
 	iceberg := filepath.Join(lakes, "iceberg-positions", "data")
-	refused(t, Source{Path: iceberg, LastPartitions: 1}, "table is not partitioned")
+	refused(t, Source{Path: job.Location(iceberg), LastPartitions: 1}, "table is not partitioned")
 }

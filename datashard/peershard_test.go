@@ -18,7 +18,7 @@ func TestSampleOnPeers(t *testing.T) {
 
 // The sampler parses the shards or runs that span two splits itself. mostUnparsed bounds their rows on the holder.
 func testSampleOnPeers(t *testing.T, shortRuns bool, mostUnparsed int64) {
-	source := Source{Path: write(t, "x.csv", "label,price,shop\n"+salesAs("%d,%s,%s", sales(3000))), Spec: salesSpec(), ShortRuns: shortRuns}
+	source := Source{Path: job.Location(write(t, "x.csv", "label,price,shop\n"+salesAs("%d,%s,%s", sales(3000)))), Spec: salesSpec(), ShortRuns: shortRuns}
 	alone := openAs(t, source, Options{})
 	manifestOf(t, alone)
 	want, err := alone.last.SampleOf(t.Context(), &job.Data{}, nil, 2000)
@@ -34,7 +34,7 @@ func testSampleOnPeers(t *testing.T, shortRuns bool, mostUnparsed int64) {
 			case "not ready":
 				other.last = nil
 			case "other features":
-				few := Source{Path: write(t, "x.csv", "label,price,shop\n"+salesAs("%d,%s,%s", sales(50))), Spec: salesSpec()}
+				few := Source{Path: job.Location(write(t, "x.csv", "label,price,shop\n"+salesAs("%d,%s,%s", sales(50)))), Spec: salesSpec()}
 				m.Transform = manifestOf(t, openAs(t, few, Options{})).Transform
 				if err := use(other, &m); err != nil {
 					t.Fatal(err)

@@ -69,7 +69,7 @@ func TestQuotesTellLate(t *testing.T) {
 			text = strings.ReplaceAll(strings.ReplaceAll(text, `"cell`, "cell"), "\"\t", "\t")
 		}
 		for _, chunk := range []int64{100, rawfile.DefaultLimits.Chunk} {
-			got := cellsOf(t, Source{Path: write(t, "a."+c.format, text), Format: c.format}, rawfile.Limits{Chunk: chunk, Line: rawfile.DefaultLimits.Line, Block: 1})
+			got := cellsOf(t, Source{Path: job.Location(write(t, "a."+c.format, text)), Format: c.format}, rawfile.Limits{Chunk: chunk, Line: rawfile.DefaultLimits.Line, Block: 1})
 			if !slices.Equal(want, got) {
 				t.Errorf("%s %s, chunks of %d: %d rows, %q", c.format, c.cell, chunk, len(got), got)
 			}
@@ -130,7 +130,7 @@ func TestQuotesRoundTrip(t *testing.T) {
 				r := rand.New(rand.NewPCG(seed, 0))
 				text, want := randomTable(r, style, comma, []float64{0, 0.01, 0.3}[seed%3])
 				limits := rawfile.Limits{Chunk: 600 + r.Int64N(6000), Line: rawfile.DefaultLimits.Line, Block: 1}
-				got := cellsOf(t, Source{Path: write(t, "a."+format, text), Format: format, Select: []string{"c"}}, limits)
+				got := cellsOf(t, Source{Path: job.Location(write(t, "a."+format, text)), Format: format, Select: []string{"c"}}, limits)
 				if !slices.Equal(want, got) {
 					t.Fatalf("seed %d, %s, separator %q: got %d rows, %q, want %q", seed, style, comma, len(got), got, want)
 				}
@@ -146,7 +146,7 @@ func TestStandardQuotesWin(t *testing.T) {
 		{"csv", `c,y` + "\n" + `"a\"",1` + "\n" + `b",2` + "\n", `a\",1` + "\nb"},
 		{"tsv", "c\ty\n\"a\"\t1\n", "a"},
 	} {
-		got := cellsOf(t, Source{Path: write(t, "a."+c.format, c.text), Format: c.format}, rawfile.DefaultLimits)
+		got := cellsOf(t, Source{Path: job.Location(write(t, "a."+c.format, c.text)), Format: c.format}, rawfile.DefaultLimits)
 		if !slices.Equal(got, []string{c.want}) {
 			t.Errorf("%q: got %q, want %q", c.text, got, c.want)
 		}
@@ -156,7 +156,7 @@ func TestStandardQuotesWin(t *testing.T) {
 // TestQuoteNeverClosed: a single quote in a long tsv file is a character.
 func TestQuoteNeverClosed(t *testing.T) {
 	text := "c\ty\n\"Rome\t1\n" + strings.Repeat(strings.Repeat("word ", 20)+"\t1\n", 12000)
-	if got := cellsOf(t, Source{Path: write(t, "a.tsv", text), Format: "tsv"}, rawfile.DefaultLimits); len(got) != 12001 {
+	if got := cellsOf(t, Source{Path: job.Location(write(t, "a.tsv", text)), Format: "tsv"}, rawfile.DefaultLimits); len(got) != 12001 {
 		t.Errorf("%d rows", len(got))
 	}
 }
@@ -164,11 +164,11 @@ func TestQuoteNeverClosed(t *testing.T) {
 // TestPartsDiffer: each part of a dataset has its own surroundings, and some have no rows.
 func TestPartsDiffer(t *testing.T) {
 	dir := write(t, "0.csv", "", "1.csv", ",c,y\n0,a,1\n1,b,2\n", "2.csv", "y;c\n", "3.csv", "y,c,\n3,c,\n", "4.csv", "c,y\n")
-	if _, err := Open(t.Context(), Source{Path: dir, Format: "csv"}, Options{}); err == nil {
+	if _, err := Open(t.Context(), Source{Path: job.Location(dir), Format: "csv"}, Options{}); err == nil {
 		t.Error("a part with another separator was taken")
 	}
 	dir = write(t, "0.csv", "", "1.csv", ",c,y\n0,a,1\n1,b,2\n", "3.csv", "y,c,\n3,c,\n", "4.csv", "c,y\n")
-	if got := cellsOf(t, Source{Path: dir, Format: "csv"}, rawfile.DefaultLimits); !slices.Equal(got, []string{"a", "b", "c"}) {
+	if got := cellsOf(t, Source{Path: job.Location(dir), Format: "csv"}, rawfile.DefaultLimits); !slices.Equal(got, []string{"a", "b", "c"}) {
 		t.Errorf("%q", got)
 	}
 }
@@ -186,13 +186,13 @@ func TestIndexOfPandas(t *testing.T) {
 		{fitting.Spec{Rules: 2, Features: []job.Feature{{Ignore: "Unnamed: 0"}}}, []string{"Unnamed: 0", "a", "label"}},
 		{fitting.Spec{Rules: 2, Features: []job.Feature{{Numeric: "__index_level_0__", Scale: 1}}}, []string{"Unnamed: 0", "a", "label", "__index_level_0__"}},
 	} {
-		d := openAs(t, Source{Path: path, Format: "csv", Spec: c.spec}, Options{})
+		d := openAs(t, Source{Path: job.Location(path), Format: "csv", Spec: c.spec}, Options{})
 		if got := d.Schema().Columns(); !slices.Equal(got, c.want) {
 			t.Errorf("%+v: %q", c.spec, got)
 		}
 	}
 	path = write(t, "a.csv", "Unnamed: 0,a,label\nx,5,1\nx,6,0\n")
-	if got := openAs(t, Source{Path: path, Format: "csv", Spec: fitting.Spec{Rules: 2}}, Options{}).Schema().Columns(); len(got) != 3 {
+	if got := openAs(t, Source{Path: job.Location(path), Format: "csv", Spec: fitting.Spec{Rules: 2}}, Options{}).Schema().Columns(); len(got) != 3 {
 		t.Errorf("names that repeat are no names of rows: %q", got)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/datashard/rawfile"
+	"parley/internal/job"
 	"parley/internal/plan"
 )
 
@@ -27,7 +28,7 @@ func TestReadAhead(t *testing.T) {
 		"quoted newlines":  {text: strings.ReplaceAll(plain, "shop-7\n", "\"a\nb\"\n")},
 	} {
 		t.Run(name, func(t *testing.T) {
-			cluster := newTrainers(t, Source{Path: write(t, "x.csv", c.text), Spec: salesSpec()}, 3, 1<<20)
+			cluster := newTrainers(t, Source{Path: job.Location(write(t, "x.csv", c.text)), Spec: salesSpec()}, 3, 1<<20)
 			m := cluster.describe()
 			holder, reader := cluster.all[m.Splits[0].Holder[0]-'0'].last, cluster.all[2].last
 			var requests, rows int64

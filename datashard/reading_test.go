@@ -47,13 +47,13 @@ func TestStrayCells(t *testing.T) {
 	with := append([]string{"4O"}, numbers...)
 	path := write(t, "a.csv", written(with...)) + "/a.csv"
 	spec := fitting.Spec{Rules: feature.Rules}
-	_, err := openAs(t, Source{Path: path, Format: "csv", Spec: spec}, Options{}).Describe(t.Context())
+	_, err := openAs(t, Source{Path: job.Location(path), Format: "csv", Spec: spec}, Options{}).Describe(t.Context())
 	if want := path + `:2: x "4O" is not a number: correct it,`; param.KindOf(err) != param.Invalid || !strings.HasPrefix(err.Error(), want) {
 		t.Errorf("%v\nwant %s", err, want)
 	}
 	spec.Quality = &job.Quality{MaxBadRows: 1}
-	m := manifestOf(t, openAs(t, Source{Path: path, Format: "csv", Spec: spec}, Options{}))
-	clean := manifestOf(t, openAs(t, Source{Path: write(t, "a.csv", written(numbers...)) + "/a.csv", Format: "csv", Spec: spec}, Options{}))
+	m := manifestOf(t, openAs(t, Source{Path: job.Location(path), Format: "csv", Spec: spec}, Options{}))
+	clean := manifestOf(t, openAs(t, Source{Path: job.Location(write(t, "a.csv", written(numbers...)) + "/a.csv"), Format: "csv", Spec: spec}, Options{}))
 	if string(m.Transform) != string(clean.Transform) || !cmp.Equal(m.Bad, []int64{0}) {
 		t.Errorf("bad rows %v; the features are\n%s\nand those of the other rows\n%s", m.Bad, m.Transform, clean.Transform)
 	}
@@ -66,7 +66,7 @@ func TestDataThatGoesWithOther(t *testing.T) {
 		"bare.csv", "x;Label\n1;0\n", "stray.csv", written("5,5", "?!"))
 	spec := fitting.Spec{Rules: feature.Rules}
 	as := func(name string) *Scanner {
-		return openAs(t, Source{Path: dir + "/" + name, Format: "csv", Spec: spec}, Options{})
+		return openAs(t, Source{Path: job.Location(dir + "/" + name), Format: "csv", Spec: spec}, Options{})
 	}
 	train := manifestOf(t, as("train.csv"))
 	d := as("test.csv")
@@ -128,13 +128,13 @@ func typedFile(t testing.TB, rows int) string {
 func TestTypedColumns(t *testing.T) {
 	path := typedFile(t, 30)
 	spec := fitting.Spec{Rules: feature.Rules}
-	m := manifestOf(t, openAs(t, Source{Path: path, Format: "parquet", Spec: spec}, Options{}))
+	m := manifestOf(t, openAs(t, Source{Path: job.Location(path), Format: "parquet", Spec: spec}, Options{}))
 	want := []string{"n", "n missing", "code=00", "code=02", "code=20", "at.weekday=0", "at.weekday=1", "at.weekday=2", "at.weekday=3", "at.weekday=4", "at.weekday=5", "at.weekday=6", "at.trend"}
 	if diff := cmp.Diff(want, namesOf(t, m)); diff != "" || m.Label != "LABEL" {
 		t.Errorf("label %s, %s", m.Label, diff)
 	}
 	spec.Features = []job.Feature{{Ignore: "code"}, {Ignore: "at"}}
-	m = manifestOf(t, openAs(t, Source{Path: path, Format: "parquet", Spec: spec}, Options{}))
+	m = manifestOf(t, openAs(t, Source{Path: job.Location(path), Format: "parquet", Spec: spec}, Options{}))
 	if diff := cmp.Diff(want[:2], namesOf(t, m)); diff != "" {
 		t.Errorf("with columns that are ignored: %s", diff)
 	}
@@ -145,16 +145,16 @@ func TestTypedColumns(t *testing.T) {
 func TestThousands(t *testing.T) {
 	dir := write(t, "a.csv", "x,label\n\"1,234\",0\n\"2,345\",1\n\"4,567\",1\n", "b.csv", "x;label\n1,234;0\n2,345;1\n4,567;1\n")
 	spec := fitting.Spec{Rules: feature.Rules}
-	m := manifestOf(t, openAs(t, Source{Path: dir + "/a.csv", Format: "csv", Spec: spec}, Options{}))
+	m := manifestOf(t, openAs(t, Source{Path: job.Location(dir + "/a.csv"), Format: "csv", Spec: spec}, Options{}))
 	if want := `"mean":2715.33`; !strings.Contains(string(m.Transform), want) {
 		t.Errorf("no %s in %s", want, m.Transform)
 	}
-	_, err := openAs(t, Source{Path: dir + "/b.csv", Format: "csv", Spec: spec}, Options{}).Describe(t.Context())
+	_, err := openAs(t, Source{Path: job.Location(dir + "/b.csv"), Format: "csv", Spec: spec}, Options{}).Describe(t.Context())
 	if err == nil || !strings.Contains(err.Error(), "set data.read={x: point} or data.read={x: comma}") {
 		t.Errorf("%v", err)
 	}
 	spec.Read = map[string]cell.Reading{"x": cell.CommaNumber}
-	m = manifestOf(t, openAs(t, Source{Path: dir + "/b.csv", Format: "csv", Spec: spec}, Options{}))
+	m = manifestOf(t, openAs(t, Source{Path: job.Location(dir + "/b.csv"), Format: "csv", Spec: spec}, Options{}))
 	if want := `"mean":2.71533`; !strings.Contains(string(m.Transform), want) {
 		t.Errorf("no %s in %s", want, m.Transform)
 	}

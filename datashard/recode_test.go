@@ -8,6 +8,7 @@ import (
 	"unicode/utf16"
 
 	"parley/datashard/rawfile"
+	"parley/internal/job"
 )
 
 // inUTF16 returns text as programs of Windows write it.
@@ -35,16 +36,16 @@ func TestRecoded(t *testing.T) {
 		"a conversion too many":   {"a.csv", strings.ReplaceAll(text, "\n", "\r\r\n")},
 		"UTF-8":                   {"a.csv", "\uFEFF" + text},
 	} {
-		if got := cellsOf(t, Source{Path: write(t, files...), Format: "csv"}, rawfile.DefaultLimits); !slices.Equal(want, got) {
+		if got := cellsOf(t, Source{Path: job.Location(write(t, files...)), Format: "csv"}, rawfile.DefaultLimits); !slices.Equal(want, got) {
 			t.Errorf("%s: %q", name, got)
 		}
 	}
 	for format, text := range map[string]string{"jsonl": `{"c":"a"}|{"c":"b"}|`, "tsv": "c\ty|a\t1|b\t2", "text": "a|b"} {
-		if got := cellsOf(t, Source{Path: write(t, "a", strings.ReplaceAll(text, "|", "\r")), Format: format}, rawfile.DefaultLimits); !slices.Equal([]string{"a", "b"}, got) {
+		if got := cellsOf(t, Source{Path: job.Location(write(t, "a", strings.ReplaceAll(text, "|", "\r"))), Format: format}, rawfile.DefaultLimits); !slices.Equal([]string{"a", "b"}, got) {
 			t.Errorf("%s with \\r: %q", format, got)
 		}
 	}
-	if got := cellsOf(t, Source{Path: write(t, "a", "c,y\na\rb,1\n"), Format: "csv"}, rawfile.DefaultLimits); !slices.Equal([]string{"a\rb"}, got) {
+	if got := cellsOf(t, Source{Path: job.Location(write(t, "a", "c,y\na\rb,1\n")), Format: "csv"}, rawfile.DefaultLimits); !slices.Equal([]string{"a\rb"}, got) {
 		t.Errorf("a \\r within a line: %q", got)
 	}
 }
@@ -52,7 +53,7 @@ func TestRecoded(t *testing.T) {
 // TestDamagedUTF16: half a character is told by the sign for such.
 func TestDamagedUTF16(t *testing.T) {
 	text := inUTF16("\uFEFFc\nx", binary.LittleEndian) + "\x3D\xD8" + "y\x00" + "\x3D\xD8" + "z"
-	if got := cellsOf(t, Source{Path: write(t, "a", text), Format: "csv"}, rawfile.DefaultLimits); !slices.Equal([]string{"x\uFFFDy\uFFFD\uFFFD"}, got) {
+	if got := cellsOf(t, Source{Path: job.Location(write(t, "a", text)), Format: "csv"}, rawfile.DefaultLimits); !slices.Equal([]string{"x\uFFFDy\uFFFD\uFFFD"}, got) {
 		t.Errorf("%q", got)
 	}
 }

@@ -7,7 +7,6 @@ import (
 
 	"parley/datashard/columnuse"
 	"parley/datashard/location"
-	"parley/internal/job"
 	"parley/internal/param"
 )
 
@@ -30,7 +29,7 @@ func (sc *Scanner) Reread(ctx context.Context, model Source, first, end int) (_ 
 	source.Spec = model.Spec
 	source.Fitted = model.Fitted
 	source.Select = model.Select
-	source.Classes = job.Shown(model.Classes)
+	source.Classes = model.Classes
 	source.Keep = model.Keep
 	// Evaluation says that the rows are read to measure the model, and Unlabeled that they may lack labels.
 	source.Evaluation = model.Evaluation
@@ -45,7 +44,6 @@ func (sc *Scanner) Reread(ctx context.Context, model Source, first, end int) (_ 
 
 	l := *sc.listing
 	l.source = &source
-	l.addresses.classes = model.Classes
 	// Names are matched as in the job, which must find the same rows again.
 	l.policy = columnuse.NewPolicy(source.request(), sc.listing.policy.MatchesNames)
 	// Without Blocks and Peers, nothing is cached on disk or fetched from other trainers.

@@ -44,7 +44,7 @@ func RevisionOf(ctx context.Context, source Source, remote objectstore.Remote) (
 // Revision returns the state in which the files were listed. Its stamp also covers the settings of the source, except
 // for Source.Fitted, which is large, and which the model's own hashes cover.
 func (l *Listing) Revision() (r Revision, err error) {
-	source := l.source.withAddresses(l.addresses)
+	source := *l.source
 	source.Fitted = nil
 	r.Exact = l.lake == nil && source.Vocab == "" && source.Labels == ""
 	// The stamp is the hash of these parts: the settings, and the path and version of each file. Generation rises with
@@ -55,7 +55,7 @@ func (l *Listing) Revision() (r Revision, err error) {
 	}
 	// These are l.files, except that a group of text documents is replaced by the files of its documents.
 	files := l.storedFiles()
-	for _, path := range []string{source.Vocab, source.Labels} {
+	for _, path := range []string{source.Vocab.Full(), source.Labels.Full()} {
 		if path != "" {
 			files = append(slices.Clip(files), location.File{Path: path})
 		}

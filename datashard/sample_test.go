@@ -36,7 +36,7 @@ func numberedRows(t *testing.T, rows int, keys string) (*Loader, *job.Job) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := openAs(t, Source{Path: write(t, "x.csv", "y,x\n"+text.String()), Spec: datastats.SpecFor(j), ShortRuns: true}, Options{})
+	d := openAs(t, Source{Path: job.Location(write(t, "x.csv", "y,x\n"+text.String())), Spec: datastats.SpecFor(j), ShortRuns: true}, Options{})
 	manifestOf(t, d)
 	return d.last, j
 }

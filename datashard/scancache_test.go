@@ -49,7 +49,7 @@ func TestScanOnce(t *testing.T) {
 	if m := scan(options); m.SHA256 == want.SHA256 {
 		t.Error("the files were read again")
 	}
-	if m, err := openAs(t, Source{Path: dir, Spec: fitting.Spec{Hash: &job.Hash{Bits: 9}}}, options).Scan(t.Context()); err != nil || m.Manifest.SHA256 != want.SHA256 {
+	if m, err := openAs(t, Source{Path: job.Location(dir), Spec: fitting.Spec{Hash: &job.Hash{Bits: 9}}}, options).Scan(t.Context()); err != nil || m.Manifest.SHA256 != want.SHA256 {
 		t.Errorf("with other settings: %v, %v", m, err)
 	}
 	for key := range kept.texts {

@@ -58,7 +58,7 @@ func NewScanner(ctx context.Context, l *Listing) (*Scanner, error) {
 		location.Close(l.files)
 		return nil, err
 	}
-	key := sync.OnceValues(func() (string, error) { return cachekey.Of(l.source.withAddresses(l.addresses)) })
+	key := sync.OnceValues(func() (string, error) { return cachekey.Of(*l.source) })
 	return &Scanner{source: l.source, sourceKey: key, listing: l, decoder: d, splits: newSplitStore(l, d, spooler)}, nil
 }
 

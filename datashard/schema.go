@@ -217,7 +217,7 @@ func (s *Schema) checkSelected() error {
 	}
 	for _, name := range s.source.Select {
 		if !slices.Contains(names, name) && !slices.Contains(names, table.Element(name, 0)) {
-			return widestOf(s.distinct).Unpacked.Lacks(s.source.Path, name)
+			return widestOf(s.distinct).Unpacked.Lacks(s.source.Path.String(), name)
 		}
 	}
 	return nil

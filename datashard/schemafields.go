@@ -230,5 +230,5 @@ func (sc *Scanner) noFieldsError(ctx context.Context) error {
 			return err
 		}
 	}
-	return noRowsError(sc.source.Path)
+	return noRowsError(sc.source.Path.String())
 }

@@ -41,11 +41,11 @@ func (s *Schema) warnings() (all []param.Warning) {
 		s.absentColumnWarnings(), s.doubtWarnings())
 	if slices.ContainsFunc(s.distinct, func(l *fileLayout) bool { return l.SharedIDs }) {
 		all = append(all, param.Warning{Code: "shared_feature_ids",
-			Message: s.source.Path + ": the fields of its libffm rows share feature ids, and fields are ignored, so " +
+			Message: s.source.Path.String() + ": the fields of its libffm rows share feature ids, and fields are ignored, so " +
 				"such features are merged: give each field its own feature ids"})
 	}
 	return slices.Concat(all, s.vocabularyWarnings(), s.typedColumnWarnings(), s.textVectorWarnings(),
-		coltype.Unread(s.source.Path, s.kinds))
+		coltype.Unread(s.source.Path.String(), s.kinds))
 }
 
 // vocabularyWarnings says that the words of the vocabulary file may not be those of the columns.

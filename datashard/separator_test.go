@@ -22,7 +22,7 @@ func TestNamesDecideAmbiguousHeaders(t *testing.T) {
 		{"# of rooms,y\n1,2\n0,3\n", "y", []string{"# of rooms", "y"}},
 	} {
 		spec := fitting.Spec{Rules: feature.Rules, Label: &job.Label{Column: c.label}}
-		d := openAs(t, Source{Path: write(t, "a.csv", c.text), Spec: spec, Fitted: &FittedInput{}}, Options{})
+		d := openAs(t, Source{Path: job.Location(write(t, "a.csv", c.text)), Spec: spec, Fitted: &FittedInput{}}, Options{})
 		if got := d.Schema().Columns(); !slices.Equal(got, c.want) {
 			t.Errorf("%q with the label %q has the columns %q", c.text, c.label, got)
 		}

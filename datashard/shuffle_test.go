@@ -26,7 +26,7 @@ func TestShuffle(t *testing.T) {
 	for i := range 3000 { // the last runs have a single user, and so no events for some requests
 		fmt.Fprintf(&text, "u%d,i%d,%d\n", min(i, 2000)*7%101, i%37, 1+i%5)
 	}
-	source := Source{Path: write(t, "x.csv", text.String()), Spec: eventSpec()}
+	source := Source{Path: job.Location(write(t, "x.csv", text.String())), Spec: eventSpec()}
 	withFolds := func(l *Loader, cut uint64) {
 		m := *l.manifest
 		m.Folds = &plan.Folds{Cuts: []uint64{cut}, SplitSummary: plan.SplitSummary{By: "group", Column: "i"}}
@@ -47,7 +47,7 @@ func TestShuffle(t *testing.T) {
 			case "not ready":
 				other.last = nil
 			case "full disk":
-				other.splits.shuffled = shuffle.NewStore(spool.NewSpooler(source.Path, -1, 0, func() {}), source.Path)
+				other.splits.shuffled = shuffle.NewStore(spool.NewSpooler(source.Path.Full(), -1, 0, func() {}), source.Path.Full())
 			}
 			reader.options.Peers = func(ctx context.Context, _ string, r ExtentRequest, buffer *[]byte) (*Extent, error) {
 				if holder == "dead" {
@@ -110,7 +110,7 @@ func TestShuffleOfGroups(t *testing.T) {
 	for i := range 3000 {
 		fmt.Fprintf(&text, "%d qid:%d 1:%d\n", i%3, i%101, i+1)
 	}
-	source := Source{Path: write(t, "x.svm", text.String())}
+	source := Source{Path: job.Location(write(t, "x.svm", text.String()))}
 	source.Spec.Group = job.QueryColumn
 	cluster := newTrainers(t, source, 2, 7001)
 	cluster.describe()

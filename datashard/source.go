@@ -28,7 +28,7 @@ import (
 type Source struct {
 	// Path is a file, a directory, a glob or a URL. A directory includes its key=value subdirectories, but no hidden
 	// files. Files are read in name order, and may be compressed as .gz, .zst or .bz2.
-	Path string
+	Path job.Location
 	// Format of the rows, as in the job file. Empty means that of FormatOf.
 	Format string
 	// FormatByName says that Format applies only if the names of the files do not tell theirs.
@@ -59,11 +59,11 @@ type Source struct {
 	// only in case gets that name. Those that Spec and Fitted name need not be listed.
 	Spellings []string `json:"-"`
 	// Labels is the optional label file of uci-bow, matrix-market and idx.
-	Labels string
+	Labels job.Location
 	// Vocab is the optional vocabulary file of uci-bow, matrix-market and libsvm, which names their columns.
-	Vocab string
+	Vocab job.Location
 	// Classes is the training data's label file, which defines the classes. Empty means Labels.
-	Classes string
+	Classes job.Location
 	// Spec defines the features and the label.
 	Spec fitting.Spec
 	// ReadOnce says that training reads each row only once, so that caching may not pay.
@@ -99,22 +99,6 @@ type Source struct {
 	// GivenRead is the user's data.read when data is profiled. It stands apart from Spec, which then has only the other
 	// settings that the user has given. ShowTypes skips the lists that it ignores.
 	GivenRead map[string]string `json:",omitempty"`
-}
-
-// addresses are the paths and URLs of a Source. A URL may have a password or a signature, so a Listing keeps them apart
-// from its Source, which has their printed form. No message about a dataset can then reveal a secret.
-type addresses struct{ path, labels, vocab, classes string }
-
-func (a addresses) shown() addresses {
-	return addresses{job.Shown(a.path), job.Shown(a.labels), job.Shown(a.vocab), job.Shown(a.classes)}
-}
-
-func (s Source) withAddresses(a addresses) Source {
-	s.Path = a.path
-	s.Labels = a.labels
-	s.Vocab = a.vocab
-	s.Classes = a.classes
-	return s
 }
 
 // FittedInput describes the input that a model was trained on, so that new data is read the same way.

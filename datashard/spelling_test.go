@@ -59,7 +59,7 @@ func TestLaterFiles(t *testing.T) {
 		{"a.parquet", numbersFile(t, "AGE", []float64{3, 8}, "Size", []float64{50, 70}), rows + "[]", ""},
 	} {
 		fitted := &FittedInput{Transform: m.Transform, Columns: m.Columns, TableColumns: m.TableColumns}
-		source := Source{Path: filepath.Join(write(t, c.name, c.text), c.name), Unlabeled: true, Fitted: fitted,
+		source := Source{Path: job.Location(filepath.Join(write(t, c.name, c.text), c.name)), Unlabeled: true, Fitted: fitted,
 			InheritsColumns: true, Columns: m.TableColumns}
 		if got := outcome(t, source); !strings.Contains(got, c.want) {
 			t.Errorf("%q: got %s, want %s", c.text, got, c.want)
@@ -79,7 +79,7 @@ func TestUnusedTwin(t *testing.T) {
 	_, m := trainedOn(t, "a.csv", "size,age,Age,rent\n10,1,7,100\n20,2,7,200\n", flatsSpec())
 	fitted := &FittedInput{Transform: m.Transform, Columns: m.Columns, TableColumns: m.TableColumns}
 	for name, text := range map[string]string{"a.csv": "size,Age\n50,3\n", "a.jsonl": `{"size":50,"Age":3}`} {
-		source := Source{Path: filepath.Join(write(t, name, text), name), Unlabeled: true, Fitted: fitted}
+		source := Source{Path: job.Location(filepath.Join(write(t, name, text), name)), Unlabeled: true, Fitted: fitted}
 		if got := outcome(t, source); !strings.Contains(got, `no column "age"`) {
 			t.Errorf("%s: %s", name, got)
 		}
@@ -100,21 +100,21 @@ func TestFilesOfAJob(t *testing.T) {
 		{columns, []string{"a.csv", "a,b,c\n50,3,1\n70,8,2\n"}, "[columns_by_position]"},
 		{columns, []string{"a.csv", "size,years,rent\n50,3,1\n70,8,2\n"}, "[columns_by_position]"},
 	} {
-		source := Source{Path: write(t, c.files...), Columns: c.columns, Spec: flatsSpec()}
+		source := Source{Path: job.Location(write(t, c.files...)), Columns: c.columns, Spec: flatsSpec()}
 		if got := outcome(t, source); got != "[50 3 70 8] "+c.want {
 			t.Errorf("%q: %s", c.files, got)
 		}
 	}
 	inferred := fitting.Spec{Label: &job.Label{Column: "y"}, Rules: job.Rules}
 	dir := write(t, "a.jsonl", `{"x":1,"k":1,"K":2,"y":1}`, "b.jsonl", `{"X":2,"k":3,"y":2}`)
-	if got := openAs(t, Source{Path: dir, Spec: inferred}, Options{}).Schema().Columns(); fmt.Sprint(got) != "[x k K y]" {
+	if got := openAs(t, Source{Path: job.Location(dir), Spec: inferred}, Options{}).Schema().Columns(); fmt.Sprint(got) != "[x k K y]" {
 		t.Errorf("the fields of two files are %q", got)
 	}
 }
 
 // TestSpellLike: test data gets the names of the training data, also in a process that only has its manifest.
 func TestSpellLike(t *testing.T) {
-	source := Source{Path: write(t, "a.csv", "X,Y\n1,2\n"), Test: true, Spec: fitting.Spec{Rules: job.Rules}}
+	source := Source{Path: job.Location(write(t, "a.csv", "X,Y\n1,2\n")), Test: true, Spec: fitting.Spec{Rules: job.Rules}}
 	start := func() *Scanner {
 		d, err := Start(t.Context(), source, Options{})
 		if err != nil {
@@ -140,7 +140,7 @@ func TestRepeatedHeaders(t *testing.T) {
 	row := func(i int) string { return fmt.Sprintf("%d,%d,%d", i, i%7, i%5) }
 	part := linesOf("size,age,rent\n", 3000, row)
 	scan := func(text, where string, rules compat.DataRules) *plan.Manifest {
-		source := Source{Path: write(t, "a.csv", text), Where: where, Spec: flatsSpec()}
+		source := Source{Path: job.Location(write(t, "a.csv", text)), Where: where, Spec: flatsSpec()}
 		source.Spec.Rules = rules
 		d, err := Start(t.Context(), source, Options{})
 		if err != nil {

@@ -189,7 +189,7 @@ func TestSharedScan(t *testing.T) {
 		"parquet":           {[]string{"a.parquet", salesAs("parquet", rows[:2500]), "b.parquet", salesAs("parquet", rows[2500:])}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			source := Source{Path: write(t, c.files...), Spec: salesSpec()}
+			source := Source{Path: job.Location(write(t, c.files...)), Spec: salesSpec()}
 			if strings.HasPrefix(name, "libsvm") || name == "vw" {
 				source.Spec.Label = nil
 			}
@@ -241,7 +241,7 @@ func checkSameRows(t *testing.T, want, got *Scanner) {
 // whose separator is not that of the first file.
 func TestScannedAgain(t *testing.T) {
 	early := strings.Repeat(salesAs("%d,%s,%s"+strings.Repeat("x", 500), sales(100)), 21)
-	source := Source{Path: write(t, "x.csv", "label,price,shop\n"+early+salesAs(`%d,%s,"%s`+strings.Repeat("\n1,2,x", 20)+`"`, sales(400))), Spec: salesSpec()}
+	source := Source{Path: job.Location(write(t, "x.csv", "label,price,shop\n"+early+salesAs(`%d,%s,"%s`+strings.Repeat("\n1,2,x", 20)+`"`, sales(400)))), Spec: salesSpec()}
 	alone, cluster := openAs(t, source, Options{}), newTrainers(t, source, 3, 300_000)
 	want, got := manifestOf(t, alone), cluster.describe()
 	if got.Rows != 2500 || got.SHA256 != want.SHA256 || len(got.Splits) != 1 || got.Splits[0].Separator != ',' {
@@ -249,7 +249,7 @@ func TestScannedAgain(t *testing.T) {
 	}
 	checkSameRows(t, alone, cluster.all[1])
 
-	source.Path = write(t, "a.csv", "label,x\n1,2\n", "b.csv", "label;x\n0;3\n")
+	source.Path = job.Location(write(t, "a.csv", "label,x\n1,2\n", "b.csv", "label;x\n0;3\n"))
 	_, opening := Open(t.Context(), source, Options{})
 	if _, err := newTrainers(t, source, 3, 20_000).scan(); err == nil || opening == nil || err.Error() != opening.Error() {
 		t.Errorf("two separators: %v, and in one process %v", err, opening)
@@ -260,17 +260,17 @@ func TestScannedAgain(t *testing.T) {
 // however they are cut into files.
 func TestSameRowsInEveryFormat(t *testing.T) {
 	rows := sales(3000)
-	text := openAs(t, Source{Path: write(t, "x.csv", "label,price,shop\n"+salesAs("%d,%s,%s", rows)), Spec: salesSpec()}, Options{})
+	text := openAs(t, Source{Path: job.Location(write(t, "x.csv", "label,price,shop\n"+salesAs("%d,%s,%s", rows))), Spec: salesSpec()}, Options{})
 	hashes := map[string]bool{manifestOf(t, text).SHA256: true}
 	for _, cut := range []int{1, 512, 1777} {
-		typed := openAs(t, Source{Path: write(t, "a.parquet", salesAs("parquet", rows[:cut]), "b.parquet", salesAs("parquet", rows[cut:])), Spec: salesSpec()}, Options{})
+		typed := openAs(t, Source{Path: job.Location(write(t, "a.parquet", salesAs("parquet", rows[:cut]), "b.parquet", salesAs("parquet", rows[cut:]))), Spec: salesSpec()}, Options{})
 		hashes[manifestOf(t, typed).SHA256] = true
 		if diff := cmp.Diff(all(t, text), all(t, typed)); diff != "" {
 			t.Errorf("cut at %d: (-csv +parquet)\n%.2000s", cut, diff)
 		}
 	}
 	rows[5], rows[2000] = rows[2000], rows[5]
-	swapped := manifestOf(t, openAs(t, Source{Path: write(t, "a.parquet", salesAs("parquet", rows)), Spec: salesSpec()}, Options{}))
+	swapped := manifestOf(t, openAs(t, Source{Path: job.Location(write(t, "a.parquet", salesAs("parquet", rows))), Spec: salesSpec()}, Options{}))
 	if len(hashes) != 1 || hashes[swapped.SHA256] {
 		t.Errorf("the hashes are %v, and %s with two rows swapped", hashes, swapped.SHA256)
 	}
@@ -282,7 +282,7 @@ func TestHashOfLongNumbers(t *testing.T) {
 		rows, spec := sales(3), salesSpec()
 		rows[1].Price = &price
 		hashOf := func(name, data string) string {
-			return manifestOf(t, openAs(t, Source{Path: write(t, name, data), Spec: spec}, Options{})).SHA256
+			return manifestOf(t, openAs(t, Source{Path: job.Location(write(t, name, data)), Spec: spec}, Options{})).SHA256
 		}
 		for _, spec.Rules = range []compat.DataRules{4, job.Rules} {
 			same := hashOf("x.csv", "label,price,shop\n"+salesAs("%d,%s,%s", rows)) == hashOf("x.parquet", salesAs("parquet", rows))
@@ -297,7 +297,7 @@ func TestHashOfLongNumbers(t *testing.T) {
 // both by its holder and by a trainer that decodes it again.
 func TestSplitErrors(t *testing.T) {
 	text := generate(3000, 6)
-	long := newTrainers(t, Source{Path: write(t, "x.svm", text+"1"+strings.Repeat(" 1:1", 2000)+"\n")}, 2, 7001)
+	long := newTrainers(t, Source{Path: job.Location(write(t, "x.svm", text+"1"+strings.Repeat(" 1:1", 2000)+"\n"))}, 2, 7001)
 	for _, d := range long.all {
 		d.listing.sizes.Line = 4000
 	}
@@ -306,7 +306,7 @@ func TestSplitErrors(t *testing.T) {
 	}
 
 	dir := write(t, "x.svm", text)
-	cluster := newTrainers(t, Source{Path: dir}, 2, 7001)
+	cluster := newTrainers(t, Source{Path: job.Location(dir)}, 2, 7001)
 	m := cluster.describe()
 	if err := os.WriteFile(filepath.Join(dir, "x.svm"), []byte(strings.Replace(text, ":", ";", 1)), 0o644); err != nil {
 		t.Fatal(err)
@@ -323,7 +323,7 @@ func TestSplitErrors(t *testing.T) {
 func TestGrowsWhileScanned(t *testing.T) {
 	text := generate(3000, 7)
 	dir := write(t, "x.svm", text)
-	cluster := newTrainers(t, Source{Path: dir}, 2, 7001)
+	cluster := newTrainers(t, Source{Path: job.Location(dir)}, 2, 7001)
 	if err := os.WriteFile(filepath.Join(dir, "x.svm"), []byte(text+text), 0o644); err != nil {
 		t.Fatal(err)
 	}

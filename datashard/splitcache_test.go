@@ -55,7 +55,7 @@ func (c *cachedSales) File(key string, changed time.Time, need int64, write func
 
 func (c *cachedSales) open(s Source) *Scanner {
 	c.decoded.Store(false)
-	s.Path = c.path
+	s.Path = job.Location(c.path)
 	return openAs(c.t, s, Options{Blocks: c, Progress: func() { c.decoded.Store(true) }})
 }
 

@@ -41,7 +41,7 @@ func newSplitStore(l *Listing, d *decoder.Decoder, spooler *spool.Spooler) *Spli
 		listing:  l,
 		decoder:  d,
 		decoding: make(chan struct{}, runtime.GOMAXPROCS(0)),
-		shuffled: shuffle.NewStore(spooler, l.source.Path),
+		shuffled: shuffle.NewStore(spooler, l.source.Path.String()),
 		splits:   map[plan.SplitID]*splitState{},
 	}
 }

@@ -107,7 +107,7 @@ func TestTablesAgree(t *testing.T) {
 				continue // a newline in a cell is another one then
 			}
 			for _, chunk := range []int64{50, 999, rawfile.DefaultLimits.Chunk} {
-				d := openAs(t, Source{Path: write(t, files...), Format: "csv", Spec: fields()}, Options{})
+				d := openAs(t, Source{Path: job.Location(write(t, files...)), Format: "csv", Spec: fields()}, Options{})
 				d.listing.sizes = rawfile.Limits{Chunk: chunk, Line: rawfile.DefaultLimits.Line, Block: 1}
 				m := manifestOf(t, d)
 				if manifest == nil {
@@ -137,7 +137,7 @@ func TestTablesAgree(t *testing.T) {
 // order, as trainers do, and sends the parts as bytes.
 func TestFitAnywhere(t *testing.T) {
 	dir := write(t, "a.csv", header+strings.Join(rowsOfTable(5000, true), ""))
-	source := Source{Path: dir, Format: "csv", Spec: fields()}
+	source := Source{Path: job.Location(dir), Format: "csv", Spec: fields()}
 	want := manifestOf(t, openAs(t, source, Options{}))
 	scan, err := openAs(t, source, Options{}).Scan(t.Context())
 	if err != nil {
@@ -190,7 +190,7 @@ func TestFoldersAreColumns(t *testing.T) {
 	}
 	spec := fitting.Spec{Label: &job.Label{Column: "y"}, Features: []job.Feature{
 		{Category: "year", MinCount: 1}, {Category: "month", MinCount: 1}, {Numeric: "x", Scale: 1, Missing: "mean"}}}
-	d := openAs(t, Source{Path: dir, Format: "csv", Spec: spec}, Options{})
+	d := openAs(t, Source{Path: job.Location(dir), Format: "csv", Spec: spec}, Options{})
 	manifestOf(t, d)
 	rows := all(t, d)
 	if diff := cmp.Diff(&batch.CSR{Labels: []float32{1, 0, 1, 0}, Offsets: []uint32{0, 3, 6, 9, 12},
@@ -205,7 +205,7 @@ func TestQuality(t *testing.T) {
 	spec := fitting.Spec{Label: &job.Label{Column: "y"}, Features: []job.Feature{{Numeric: "x", Scale: 1, Missing: "mean"}}}
 	dir := write(t, "a.csv", text)
 	path := filepath.Join(dir, "a.csv")
-	d := openAs(t, Source{Path: path, Format: "csv", Spec: spec}, Options{})
+	d := openAs(t, Source{Path: job.Location(path), Format: "csv", Spec: spec}, Options{})
 	_, err := d.Describe(t.Context())
 	var quality *datastats.QualityError
 	if !errors.As(err, &quality) || quality.Report.BadRows != 2 || quality.Report.Rows != 5 || quality.Report.Passed {
@@ -222,7 +222,7 @@ func TestQuality(t *testing.T) {
 		t.Error(diff)
 	}
 	spec.Quality = &job.Quality{MaxBadRows: 2}
-	d = openAs(t, Source{Path: path, Format: "csv", Spec: spec}, Options{})
+	d = openAs(t, Source{Path: job.Location(path), Format: "csv", Spec: spec}, Options{})
 	m := manifestOf(t, d)
 	if diff := cmp.Diff([]int64{1, 3}, m.Bad); diff != "" || m.Rows != 5 {
 		t.Errorf("%+v", m)
@@ -238,7 +238,7 @@ func TestQuality(t *testing.T) {
 func TestFast(t *testing.T) {
 	path := filepath.Join(write(t, "x", "1 5:1\n0 9:nan\n"), "x")
 	spec := fitting.Spec{Hash: &job.Hash{Bits: 10}}
-	d := openAs(t, Source{Path: path, Spec: spec}, Options{})
+	d := openAs(t, Source{Path: job.Location(path), Spec: spec}, Options{})
 	m := manifestOf(t, d)
 	if m.Columns != 1024 || m.Rows != 2 || len(m.Labels) != 2 || m.Nonzeros != 0 {
 		t.Errorf("%+v", m)
@@ -247,7 +247,7 @@ func TestFast(t *testing.T) {
 		t.Error(err)
 	}
 	spec.Quality = &job.Quality{}
-	if _, err := openAs(t, Source{Path: path, Spec: spec}, Options{}).Describe(t.Context()); err == nil || err.Error() != path+`:2: value "nan" is not finite: remove the row or the feature` {
+	if _, err := openAs(t, Source{Path: job.Location(path), Spec: spec}, Options{}).Describe(t.Context()); err == nil || err.Error() != path+`:2: value "nan" is not finite: remove the row or the feature` {
 		t.Error(err)
 	}
 }
@@ -302,7 +302,7 @@ func TestBlocks(t *testing.T) {
 	if diff := cmp.Diff(want, loadAll(t, again)); diff != "" || len(kept.blocks) != n {
 		t.Errorf("%d blocks, then %d; %s", n, len(kept.blocks), diff)
 	}
-	other := openAs(t, Source{Path: write(t, "x", text), Spec: fitting.Spec{Hash: &job.Hash{Bits: 9}}}, options)
+	other := openAs(t, Source{Path: job.Location(write(t, "x", text)), Spec: fitting.Spec{Hash: &job.Hash{Bits: 9}}}, options)
 	manifestOf(t, other)
 	if loadAll(t, other); len(kept.blocks) != 2*n {
 		t.Errorf("hashed rows took blocks of others: %d, had %d", len(kept.blocks), n)
@@ -311,11 +311,11 @@ func TestBlocks(t *testing.T) {
 
 // TestFitted makes rows of unlabeled data as a model's were made.
 func TestFitted(t *testing.T) {
-	source := Source{Path: write(t, "a.csv", header+strings.Join(rowsOfTable(50, false), "")), Format: "csv", Spec: fields()}
+	source := Source{Path: job.Location(write(t, "a.csv", header+strings.Join(rowsOfTable(50, false), ""))), Format: "csv", Spec: fields()}
 	train := openAs(t, source, Options{})
 	m := manifestOf(t, train)
 	unlabeled := write(t, "b.jsonl", `{"d":"d1","x":0.5,"c":"red"}`+"\n"+`{"c":"never seen","x":null}`+"\n")
-	d := openAs(t, Source{Path: unlabeled, Format: "jsonl", Unlabeled: true, Fitted: &FittedInput{Transform: m.Transform, Columns: m.Columns}}, Options{})
+	d := openAs(t, Source{Path: job.Location(unlabeled), Format: "jsonl", Unlabeled: true, Fitted: &FittedInput{Transform: m.Transform, Columns: m.Columns}}, Options{})
 	got := manifestOf(t, d)
 	if !json.Valid(got.Transform) || got.Columns != m.Columns {
 		t.Errorf("%+v", got)

@@ -56,7 +56,7 @@ func TestSparseVectorsInStrings(t *testing.T) {
 	spec := listSpec(job.Feature{Numeric: "v"})
 	dense, _ := trainedOn(t, "a.csv", "y,v.0,v.1,v.2\n0,0,0.5,0\n1,1,2,3\n0,0,0,0\n1,-20,0,4\n", spec)
 	for _, path := range stringVectorFiles(t, "(3,[1],[0.5])", "[1.0,2.0,3.0]", "(3,[],[])", "(3, [0, 2], [-2.0E1, 4])") {
-		got, _ := describedRows(t, Source{Path: path, Spec: spec})
+		got, _ := describedRows(t, Source{Path: job.Location(path), Spec: spec})
 		if diff := cmp.Diff(all(t, dense), got); diff != "" {
 			t.Errorf("%s: %s", path, diff)
 		}
@@ -65,9 +65,9 @@ func TestSparseVectorsInStrings(t *testing.T) {
 
 func TestWideVectorsInStrings(t *testing.T) {
 	spec := listSpec(job.Feature{Numeric: "v"})
-	want, _ := describedRows(t, Source{Path: write(t, "a.svm", "0 0:0.5 262143:2\n1\n0 7:1\n")})
+	want, _ := describedRows(t, Source{Path: job.Location(write(t, "a.svm", "0 0:0.5 262143:2\n1\n0 7:1\n"))})
 	for _, path := range stringVectorFiles(t, "(262144,[0,262143],[0.5,2.0])", "(262144,[],[])", "(262144,[7],[1.0])") {
-		got, m := describedRows(t, Source{Path: path, Spec: spec})
+		got, m := describedRows(t, Source{Path: job.Location(path), Spec: spec})
 		if diff := cmp.Diff(want, got); diff != "" || m.Columns != 262144 {
 			t.Errorf("%s: %d columns, %s", path, m.Columns, diff)
 		}
@@ -81,7 +81,7 @@ func TestWideTextIsNotDivided(t *testing.T) {
 		vectors = append(vectors, fmt.Sprintf("(262144,[%d],[1.0])", i))
 	}
 	for _, path := range stringVectorFiles(t, vectors...) {
-		m := newTrainers(t, Source{Path: path, Spec: listSpec(job.Feature{Numeric: "v"})}, 2, 2000).describe()
+		m := newTrainers(t, Source{Path: job.Location(path), Spec: listSpec(job.Feature{Numeric: "v"})}, 2, 2000).describe()
 		if m.Rows != 300 || m.Columns != 262144 {
 			t.Errorf("%s: %d rows of %d columns", path, m.Rows, m.Columns)
 		}
@@ -93,7 +93,7 @@ func TestUnlistedVectorsInStrings(t *testing.T) {
 	for _, size := range []int{30, 262144} {
 		v := fmt.Sprintf("(%d,[1],[0.5])", size)
 		for _, path := range stringVectorFiles(t, v, v, v) {
-			m := manifestOf(t, openAs(t, Source{Path: path, Spec: listSpec()}, Options{}))
+			m := manifestOf(t, openAs(t, Source{Path: job.Location(path), Spec: listSpec()}, Options{}))
 			warns := slices.ContainsFunc(m.Warnings, func(w param.Warning) bool { return w.Code == "unread_notation" })
 			if !warns || !slices.Contains(m.Names, "v") {
 				t.Errorf("%s of size %d: columns %s, warnings %v", path, size, m.Names, m.Warnings)
@@ -110,7 +110,7 @@ func TestMalformedVectorsInStrings(t *testing.T) {
 			fmt.Sprintf("(%d,[1],[0.5])", size+1): fmt.Sprintf("instead of %d", size),
 		} {
 			for _, path := range stringVectorFiles(t, append(good, bad)...) {
-				d, err := Open(t.Context(), Source{Path: path, Spec: listSpec(job.Feature{Numeric: "v"})}, Options{})
+				d, err := Open(t.Context(), Source{Path: job.Location(path), Spec: listSpec(job.Feature{Numeric: "v"})}, Options{})
 				if err == nil {
 					_, err = d.Describe(t.Context())
 					_ = d.Close()

@@ -22,9 +22,9 @@ import (
 // cannot infer from these files, such as the format. For a Delta or Iceberg table they are all files in its directory,
 // except the data files that the source excludes.
 func ListUpload(ctx context.Context, s Source) (u job.Upload, files []string, err error) {
-	u.Path = s.Path
+	u.Path = s.Path.Full()
 	// folder is nil unless the path is a Delta or Iceberg table.
-	folder, err := laketable.At(ctx, s.Path, new(objectstore.Access))
+	folder, err := laketable.At(ctx, s.Path.Full(), new(objectstore.Access))
 	if err != nil {
 		return u, nil, err
 	}

@@ -69,7 +69,7 @@ func TestListsGiveTheRowsOfPlainColumns(t *testing.T) {
 	}), spec)
 	for _, format := range []string{"parquet", "jsonl"} {
 		for _, each := range []int{1, 30} {
-			d := openAs(t, Source{Path: listFiles(t, format, rows, each), Spec: spec}, Options{})
+			d := openAs(t, Source{Path: job.Location(listFiles(t, format, rows, each)), Spec: spec}, Options{})
 			diff := cmp.Diff(namesOf(t, want), namesOf(t, manifestOf(t, d))) + cmp.Diff(all(t, plain), all(t, d))
 			if diff != "" {
 				t.Errorf("%s, %d rows a file: %s", format, each, diff)
@@ -84,7 +84,7 @@ func TestVectorsOfAnotherLengthAreBadRows(t *testing.T) {
 	want := map[int64]string{0: table.WhyBadLength("e", 2, 3), 11: table.WhyBadLength("e", 4, 3)}
 	for _, format := range []string{"parquet", "jsonl"} {
 		for _, each := range []int{1, 3, 12} {
-			source := Source{Path: listFiles(t, format, rows, each), Where: "x < 9", Spec: listSpec(job.Feature{Numeric: "e"})}
+			source := Source{Path: job.Location(listFiles(t, format, rows, each)), Where: "x < 9", Spec: listSpec(job.Feature{Numeric: "e"})}
 			d := openAs(t, source, Options{})
 			scan, err := d.Scan(t.Context())
 			if err != nil {
@@ -116,7 +116,7 @@ func TestListsAreLeftOutUnlessNamed(t *testing.T) {
 		if reading != cell.Undecided {
 			spec.Read = map[string]cell.Reading{"e": reading}
 		}
-		m := manifestOf(t, openAs(t, Source{Path: dir, Spec: spec}, Options{}))
+		m := manifestOf(t, openAs(t, Source{Path: job.Location(dir), Spec: spec}, Options{}))
 		if got := fmt.Sprint(slices.Contains(namesOf(t, m), "e.2"), warningCodes(m)); got != want {
 			t.Errorf("data.read %q: the use of the vector and the warnings are %s, want %s", reading, got, want)
 		}
@@ -185,7 +185,7 @@ func TestWideVectorsBesideOtherColumns(t *testing.T) {
 	}
 	train := sparkFile(t, func(i int32, v sparkVector) labeled { return labeled{i + 10, v, i % 2} })
 	for _, spec := range []fitting.Spec{{}, listSpec(), listSpec(job.Feature{Numeric: "v", Scale: 1})} {
-		d := openAs(t, Source{Path: train, Select: []string{"id", "v", "y"}, Spec: spec}, Options{})
+		d := openAs(t, Source{Path: job.Location(train), Select: []string{"id", "v", "y"}, Spec: spec}, Options{})
 		manifestOf(t, d)
 		if rows := all(t, d); fmt.Sprint(rows.Labels, rows.Columns) != "[0 1 0 1 0] [0 1000 2000 3000 4000]" {
 			t.Errorf("%+v: %+v", spec, rows)
@@ -193,12 +193,12 @@ func TestWideVectorsBesideOtherColumns(t *testing.T) {
 	}
 
 	fresh := sparkFile(t, func(i int32, v sparkVector) unlabeled { return unlabeled{i + 10, v} })
-	_, err := Open(t.Context(), Source{Path: fresh, Spec: fitting.Spec{Target: fitting.ForAny}}, Options{})
+	_, err := Open(t.Context(), Source{Path: job.Location(fresh), Spec: fitting.Spec{Target: fitting.ForAny}}, Options{})
 	if err == nil || !strings.Contains(err.Error(), "has no label") {
 		t.Errorf("a lone id as the label: %v", err)
 	}
 	fitted := &FittedInput{ZeroBased: true, Columns: 5000, Trained: &Source{Spec: listSpec()}}
-	d := openAs(t, Source{Path: fresh, Unlabeled: true, Keep: []string{"id"}, Fitted: fitted}, Options{})
+	d := openAs(t, Source{Path: job.Location(fresh), Unlabeled: true, Keep: []string{"id"}, Fitted: fitted}, Options{})
 	manifestOf(t, d)
 	r, err := d.last.NewBatchReader()
 	if err != nil {
@@ -239,13 +239,13 @@ func TestWideVectorsThatAreRefused(t *testing.T) {
 	besideWide := func(second string) string { return write(t, "a.parquet", wideFile(t), "b.parquet", second) }
 	listed := []job.Feature{{Numeric: "v"}}
 	for want, source := range map[string]Source{
-		"has no label beside": {Path: withAge, Spec: fitting.Spec{Features: listed}},
+		"has no label beside": {Path: job.Location(withAge), Spec: fitting.Spec{Features: listed}},
 		`b.parquet: has the vectors "v" and the label "age"`: {
-			Path: besideWide(sparkRows(t, func(i int32, v sparkVector) otherLabel { return otherLabel{v, i % 2} }))},
+			Path: job.Location(besideWide(sparkRows(t, func(i int32, v sparkVector) otherLabel { return otherLabel{v, i % 2} })))},
 		`b.parquet: has the vectors "w" and the label "y"`: {
-			Path: besideWide(sparkRows(t, func(i int32, v sparkVector) otherVector { return otherVector{v, i % 2} }))},
+			Path: job.Location(besideWide(sparkRows(t, func(i int32, v sparkVector) otherVector { return otherVector{v, i % 2} })))},
 		`"idd" does not exist (the columns are id, v, y)`: {
-			Path: besideWide(wideFile(t)), Select: []string{"v", "y", "idd"}},
+			Path: job.Location(besideWide(wideFile(t))), Select: []string{"v", "y", "idd"}},
 	} {
 		source.Spec.Target = fitting.ForAny
 		d, err := Open(t.Context(), source, Options{})
@@ -256,11 +256,11 @@ func TestWideVectorsThatAreRefused(t *testing.T) {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}
-	openAs(t, Source{Path: withAge, Spec: fitting.Spec{Features: listed, Target: fitting.NoTarget}}, Options{})
+	openAs(t, Source{Path: job.Location(withAge), Spec: fitting.Spec{Features: listed, Target: fitting.NoTarget}}, Options{})
 }
 
 func TestWideVectorsAreNotDivided(t *testing.T) {
-	sc, err := Start(t.Context(), Source{Path: write(t, "a.parquet", wideFile(t)), Spec: listSpec()}, Options{})
+	sc, err := Start(t.Context(), Source{Path: job.Location(write(t, "a.parquet", wideFile(t))), Spec: listSpec()}, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -278,7 +278,7 @@ func TestVectorsInAnotherCase(t *testing.T) {
 	const rows = "0,\"[1.5, 2]\"\n1,\"[3.5, 4]\"\n"
 	read := func(second string) *Scanner {
 		dir := write(t, "a.csv", "y,e\n"+rows, "b.csv", second+rows)
-		d := openAs(t, Source{Path: dir, Spec: listSpec(job.Feature{Numeric: "e"})}, Options{})
+		d := openAs(t, Source{Path: job.Location(dir), Spec: listSpec(job.Feature{Numeric: "e"})}, Options{})
 		manifestOf(t, d)
 		return d
 	}
@@ -294,7 +294,7 @@ func TestVectorsAndPeriodsOfLaterFiles(t *testing.T) {
 		return &fileheader.Header{Names: names, Cells: len(names), Unpacked: u}
 	}
 	file := numbersFile(t, "y", []float64{0, 1}, "x", []float64{5, 6})
-	d := openAs(t, Source{Path: write(t, "a.parquet", file, "b.parquet", file)}, Options{})
+	d := openAs(t, Source{Path: job.Location(write(t, "a.parquet", file, "b.parquet", file))}, Options{})
 	s, err := newSchema(d.listing, []*fileheader.Header{header(fileheader.Unpacked{}, "month", "e.0", "e.1"),
 		header(fileheader.Unpacked{Periods: []string{"Month"}, Vectors: map[string]int{"E": 2}}, "Month", "E.0", "E.1")}, nil)
 	if err != nil || s.VectorLength("e") != 2 || !slices.Equal(s.unpacked.Periods, []string{"month"}) {

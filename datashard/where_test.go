@@ -51,7 +51,7 @@ func TestWhereOnText(t *testing.T) {
 		"y between 2 and 3 and x != 1e+2": "[3] 3",
 	} {
 		for _, name := range []string{"a.csv", "a.jsonl"} {
-			if got, err := filtered(t, Source{Path: filepath.Join(dir, name), Where: where, Select: []string{"y", "x"}}); got != want || err != nil {
+			if got, err := filtered(t, Source{Path: job.Location(filepath.Join(dir, name)), Where: where, Select: []string{"y", "x"}}); got != want || err != nil {
 				t.Errorf("%s where %s: %s, %v, want %s", name, where, got, err, want)
 			}
 		}
@@ -65,7 +65,7 @@ func TestWhereOnPartitions(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got, err := filtered(t, Source{Path: dir, Where: "K = 1 and y > 2 or x in (600, 1999)", Select: []string{"y", "x"}}); got != "[3 600 1999] 2000" || err != nil {
+	if got, err := filtered(t, Source{Path: job.Location(dir), Where: "K = 1 and y > 2 or x in (600, 1999)", Select: []string{"y", "x"}}); got != "[3 600 1999] 2000" || err != nil {
 		t.Error(got, err)
 	}
 }
@@ -83,7 +83,7 @@ func TestWhereErrors(t *testing.T) {
 		{"one.csv", "x > 5", "that meets the condition x > 5"},
 		{"a.svm", "y = 1", "has no named columns"},
 	} {
-		if got, err := filtered(t, Source{Path: filepath.Join(dir, c.file), Where: c.where}); err == nil || !strings.Contains(err.Error(), c.want) {
+		if got, err := filtered(t, Source{Path: job.Location(filepath.Join(dir, c.file)), Where: c.where}); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s where %s: %s, %v, want %s", c.file, c.where, got, err, c.want)
 		}
 	}
@@ -92,7 +92,7 @@ func TestWhereErrors(t *testing.T) {
 func TestWhereFollowsDecimalCommas(t *testing.T) {
 	dir := write(t, "a.csv", "y;x;rent\n1;0,5;850\n2;1,25;1.042\n3;2,5;990\n4;0,75;1.500\n")
 	for where, want := range map[string]string{"rent < 1000": "[1 3] 2", "x > 1 and rent > 1000": "[2] 3", "x = '0,5'": "[1] 3"} {
-		if got, err := filtered(t, Source{Path: dir + "/a.csv", Format: "csv", Where: where}); got != want || err != nil {
+		if got, err := filtered(t, Source{Path: job.Location(dir + "/a.csv"), Format: "csv", Where: where}); got != want || err != nil {
 			t.Errorf("%s: %s, %v, want %s", where, got, err, want)
 		}
 	}
@@ -119,7 +119,7 @@ func TestWhereFollowsTheTypesOfFiles(t *testing.T) {
 		{"a.jsonl", "x <= '20'", refused},
 		{"a.csv", "x <= '20'", refused},
 	} {
-		got, err := filtered(t, Source{Path: filepath.Join(dir, c.name), Where: c.where, Select: []string{"y", "x"}})
+		got, err := filtered(t, Source{Path: job.Location(filepath.Join(dir, c.name)), Where: c.where, Select: []string{"y", "x"}})
 		if !strings.Contains(fmt.Sprint(got, err), c.want) {
 			t.Errorf("%s where %s: %s, %v, want %s", c.name, c.where, got, err, c.want)
 		}

@@ -62,12 +62,12 @@ func (s jobServer) Submit(ctx context.Context, r *parleyv1.SubmitRequest) (*parl
 // unseenPaths returns the inputs of a job that this node lacks, and its output if the client's claim file is not there.
 func (s jobServer) unseenPaths(j *job.Job, claim string) []string {
 	policy := s.node.permit.ForModels()
-	paths := []string{j.Data.Train.Path, j.Model.Init}
+	paths := []string{j.Data.Train.Path.Full(), j.Model.Init.Full()}
 	if j.StartingPoint.Use() != "" {
-		paths = append(paths, j.Model.StartFrom)
+		paths = append(paths, j.Model.StartFrom.Full())
 	}
 	if j.Data.Test != nil {
-		paths = append(paths, j.Data.Test.Path)
+		paths = append(paths, j.Data.Test.Path.Full())
 	}
 	paths = slices.DeleteFunc(paths, func(path string) bool { return j.Uploads.Has(path) || !policy.Missing(path) })
 	if policy.Missing(filepath.Join(j.Output, claim)) {

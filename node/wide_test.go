@@ -81,7 +81,7 @@ func TestWideModels(t *testing.T) {
 			j, err := job.Parse("job.yaml", fmt.Appendf(nil, "{data: {train: {path: %s}, test: {path: %s}}, %s, output: %s}", train, test, settings, t.TempDir()), overrides)
 			if err == nil && j.Model.Init != "" {
 				var earlier *warmstart.Model
-				if earlier, err = warmstart.New(panics.Must(artifact.Open(j.Model.Init)), nil); err == nil {
+				if earlier, err = warmstart.New(panics.Must(artifact.Open(j.Model.Init.Full())), nil); err == nil {
 					err = earlier.Apply(j)
 				}
 			}

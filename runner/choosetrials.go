@@ -59,7 +59,7 @@ func (c *chooser) trialJob(ctx context.Context, t selection.Trial) (*job.Job, er
 	if j.PausesForCurve() {
 		j.Run.Curve = job.CurveOff
 	}
-	j.Data.Train = job.Source{Path: filepath.Join(c.dir, sampleFile), Format: "csv"}
+	j.Data.Train = job.Source{Path: job.Location(filepath.Join(c.dir, sampleFile)), Format: "csv"}
 	j.Data.Quality = &job.Quality{MaxBadRows: math.MaxInt32} // the job itself checks the quality, on all rows
 	return j.Job, nil
 }
@@ -100,7 +100,7 @@ func (c *chooser) trainAndValidate(ctx context.Context,
 			return err
 		}
 		if tune.IsRepeatable(err) {
-			results[i].Error = strings.ReplaceAll(err.Error(), j.Data.Train.Path, "the sample")
+			results[i].Error = strings.ReplaceAll(err.Error(), j.Data.Train.Path.Full(), "the sample")
 		} else if err != nil {
 			return exit.Failuref("no model was chosen, since the trial of %s has failed for a reason outside the "+
 				"data: %w", selection.Name(trials[i].Variant), err)

@@ -49,7 +49,7 @@ func (r *run) draftJob(ctx context.Context, given *job.Job, overrides []string, 
 	if in.overrides != nil {
 		overrides, draft.Task = slices.Concat(in.overrides, overrides), "" // the model decides the task
 		own := given
-		if given, err = draft.given(own.Data.Train.Path, overrides); err != nil {
+		if given, err = draft.given(own.Data.Train.Path.Full(), overrides); err != nil {
 			return nil, err
 		}
 		given.Data.Train = own.Data.Train // its format may be a second guess
@@ -99,7 +99,7 @@ func (r *run) draftJob(ctx context.Context, given *job.Job, overrides []string, 
 // earlierPositive returns the positive class of the model that a job replaces, or else of its model.start_from. It is ""
 // if there is no such binary classifier.
 func (r *run) earlierPositive(ctx context.Context, given *job.Job) string {
-	for _, name := range []string{given.Output, given.Model.StartFrom} {
+	for _, name := range []string{given.Output, given.Model.StartFrom.Full()} {
 		path, err := job.AtHome(name)
 		if err != nil || path == "" {
 			continue
@@ -162,11 +162,13 @@ func (r *run) compareTest(ctx context.Context, s *survey.Survey, given *job.Job)
 	}
 	train, source := sourceOf(&given.Data.Train), sourceOf(given.Data.Test)
 	source.Spellings = buffer.Map(s.Columns, func(c survey.Column) string { return c.Name })
-	if source.Path, err = job.AtHome(source.Path); err != nil {
+	path, err := job.AtHome(source.Path.Full())
+	source.Path = job.Location(path)
+	if err != nil {
 		return err
 	}
-	own := job.FormatAt(source.Path, source.Partitions())
-	if source.Format == "" && own != job.FormatAt(s.Path, train.Partitions()) { // as in a job
+	own := job.FormatAt(source.Path.Full(), source.Partitions())
+	if source.Format == "" && own != job.FormatAt(s.Path.Full(), train.Partitions()) { // as in a job
 		source.Format = own
 	}
 	source.Format = cmp.Or(source.Format, s.Format)

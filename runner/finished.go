@@ -42,7 +42,7 @@ func (s *submission) planResume(ctx context.Context) (_ *Result, err error) {
 		if err := s.checkHasFolds(finished); err != nil {
 			return nil, err
 		}
-		s.warnf("the job has already finished in %s; --force trains it again", access.ShortPath(job.Shown(output)))
+		s.warnf("the job has already finished in %s; --force trains it again", access.ShortPath(output))
 		return &Result{Job: s.job, Report: finished, Trained: trainedJob(output)}, nil
 	case s.continues:
 		s.keepEarlierRules(ctx, s.job)
@@ -56,7 +56,7 @@ func (s *submission) checkHasFolds(finished *artifact.Report) error {
 		return nil
 	}
 	return exit.Usagef("the job has finished in %s, but without --folds %d: train it again with --force",
-		job.Shown(s.job.Output), s.Folds)
+		s.job.Output, s.Folds)
 }
 
 // ofEarlierRelease returns the job in an output if a release with other training rules has begun it, and otherwise nil.
@@ -96,7 +96,7 @@ func (r *run) finishedReport(ctx context.Context, j *job.Job) (report *artifact.
 	}
 	another := func(what string) error {
 		return exit.Usagef("%s already holds a finished model of %s: choose another output, "+
-			"or replace it with --force", job.Shown(j.Output), what)
+			"or replace it with --force", j.Output, what)
 	}
 	var began time.Time
 	var saved string
@@ -151,12 +151,12 @@ func (r *run) finishedReport(ctx context.Context, j *job.Job) (report *artifact.
 func (r *run) verifyFinished(ctx context.Context, output string) error {
 	dir, end, err := r.storage.LocalModel(ctx, output)
 	if err != nil {
-		return exit.Failuref("cannot verify the finished model in %s: %w", job.Shown(output), err)
+		return exit.Failuref("cannot verify the finished model in %s: %w", output, err)
 	}
 	defer end()
 	if _, err := artifact.Verify(dir); err != nil {
 		return exit.Failuref("the job has finished in %s, but its model is damaged, so train it again with --force: %s",
-			job.Shown(output), strings.ReplaceAll(err.Error(), dir+string(filepath.Separator), ""))
+			output, strings.ReplaceAll(err.Error(), dir+string(filepath.Separator), ""))
 	}
 	return nil
 }
@@ -203,7 +203,7 @@ func followMove(earlier, now *job.Source) bool {
 	if earlier == nil || now == nil || earlier.Path == now.Path {
 		return false
 	}
-	if info, err := os.Stat(now.Path); err != nil || !info.Mode().IsRegular() {
+	if info, err := os.Stat(now.Path.Full()); err != nil || !info.Mode().IsRegular() {
 		return false
 	}
 	earlier.Path = now.Path
@@ -234,6 +234,6 @@ func (r *run) dataChanged(ctx context.Context, j *job.Job, s job.Source, hash ar
 		return false, err
 	}
 	r.warnf("%s was not read again: if its rows have changed since the job ran, train again with --force",
-		job.Shown(s.Path))
+		s.Path)
 	return false, ctx.Err()
 }

@@ -45,7 +45,7 @@ func (r *run) checkFolds(j *job.Job) error {
 	case !j.Model.About().Supervised() && !j.Model.About().RunsCode:
 		return exit.Usagef("--folds requires a model that predicts a label, which %s does not: "+
 			"set data.holdout instead", j.Model.Kind)
-	case access.CheckNotInput("", filepath.Join(j.Output, artifact.FoldsFile), j.Data.Train.Path) != nil:
+	case access.CheckNotInput("", filepath.Join(j.Output, artifact.FoldsFile), j.Data.Train.Path.Full()) != nil:
 		return exit.Usagef("--folds writes %s, which is also training data: choose another output", artifact.FoldsFile)
 	}
 	return nil

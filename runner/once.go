@@ -9,7 +9,6 @@ import (
 	"fmt"
 
 	"parley/internal/artifact"
-	"parley/internal/job"
 	"parley/node/exit"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -66,7 +65,7 @@ func (s *submission) isSuperseded(ctx context.Context, known *parleyv1.JobStatus
 	if s.job.IsStream() || json.Unmarshal(known.GetReport(), report) != nil { // a job has a report once it is done
 		return false, nil
 	}
-	id, data := known.GetJob(), job.Shown(s.job.Data.Train.Path)
+	id, data := known.GetJob(), s.job.Data.Train.Path.String()
 	s.rows.readAs(trainedJob(s.job.Output))
 	same, err := s.rows.match(ctx, report)
 	switch {

@@ -21,9 +21,9 @@ func checkInputs(j *job.Job) error {
 		}
 		for _, name := range slices.Concat(artifact.ResultFiles, []string{artifact.ModelDir}) {
 			result := strings.TrimRight(j.Output, "/") + "/" + name
-			if source.Path == result || strings.HasPrefix(source.Path, result+"/") || isSameFile(source.Path, result) {
+			if source.Path.Full() == result || strings.HasPrefix(source.Path.Full(), result+"/") || isSameFile(source.Path.Full(), result) {
 				return exit.Usagef("output: the job would replace %s, which it reads as %s: choose another output",
-					access.ShortPath(job.Shown(result)), key)
+					access.ShortPath(result), key)
 			}
 		}
 	}

@@ -169,7 +169,7 @@ func (s *submission) withVerdict(result *Result) (*Result, error) {
 		"model promote %s %s", stays, p.Err(), access.Quoted(artifact.RejectedPath(output)), access.Quoted(output)))
 }
 
-func shortOutput(j *job.Job) string { return access.ShortPath(job.Shown(j.Output)) }
+func shortOutput(j *job.Job) string { return access.ShortPath(j.Output) }
 
 // ModelPath returns the directory or URL of the model that the result describes. It has a report.json unless it is the
 // output's own model, whose report is beside it.

@@ -65,7 +65,7 @@ func (r Request) allOverrides() (overrides []string) {
 // pathOverride returns the override of a key with a path that is relative to the working directory. That of an override
 // would be relative to the job file.
 func pathOverride(key, path string) string {
-	if _, command := job.Command(path); !command && !strings.HasPrefix(path, "~") {
+	if _, command := job.Location(path).Command(); !command && !strings.HasPrefix(path, "~") {
 		path = access.SharedPath(path)
 	}
 	return key + "=" + strconv.Quote(path)
@@ -164,10 +164,10 @@ func (d Draft) given(path string, overrides []string) (*job.Job, error) {
 	}
 	train := &j.Data.Train
 	mayBeText := train.Format == "" && len(train.Columns) == 0
-	train.Format = cmp.Or(train.Format, job.GuessAt(train.Path, j.Data.Partitions(train)))
+	train.Format = cmp.Or(train.Format, job.GuessAt(train.Path.Full(), j.Data.Partitions(train)))
 	mayBeText = mayBeText && (train.Format == "" || train.Format == job.Spaces)
 	train.Format = cmp.Or(train.Format, train.FormatByColumns())
-	if mayBeText && findsTopics(j) && datafile.IsProse(datafile.Head(train.Path)) {
+	if mayBeText && findsTopics(j) && datafile.IsProse(datafile.Head(train.Path.Full())) {
 		train.Format = "text"
 	}
 	j.Output, err = job.AtHome(cmp.Or(j.Output, filepath.Join("runs", cmp.Or(j.Name, survey.Stem(path)))))

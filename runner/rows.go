@@ -76,7 +76,7 @@ func (p *presentRows) list(ctx context.Context, d *presentDataset, s job.Source)
 	if d.scanner != nil || d.err != nil {
 		return d.err
 	}
-	if _, isCommand := job.Command(s.Path); isCommand || job.IsStore(s.Path) {
+	if _, isCommand := s.Path.Command(); isCommand || s.Path.IsStore() {
 		d.err = errStaged
 	} else if s.Catalog != "" {
 		var table *plan.TableVersion

@@ -24,11 +24,11 @@ import (
 func (r *run) resolveStart(ctx context.Context, j *job.Job) error {
 	start, err := r.readStart(ctx, j)
 	switch missing := errors.Is(err, artifact.ErrNoModel); {
-	case missing && isOutput(j.Model.StartFrom, j.Output):
+	case missing && isOutput(j.Model.StartFrom.Full(), j.Output):
 		start = &job.StartingPoint{Unusable: "the job's output has no model yet"}
 	case missing:
 		return exit.Usagef("model.start_from: %s has no model: correct it, or name the job's own output, "+
-			"which needs none for the first run", job.Shown(j.Model.StartFrom))
+			"which needs none for the first run", j.Model.StartFrom)
 	case err != nil:
 		return exit.Usagef("model.start_from: %w", err)
 	}
@@ -38,7 +38,7 @@ func (r *run) resolveStart(ctx context.Context, j *job.Job) error {
 
 // readStart returns what a job can take from the model at its model.start_from.
 func (r *run) readStart(ctx context.Context, j *job.Job) (start *job.StartingPoint, err error) {
-	name := r.currentVersion(ctx, j.Model.StartFrom)
+	name := r.currentVersion(ctx, j.Model.StartFrom.Full())
 	if err := r.findModel(ctx, name); err != nil {
 		return nil, err
 	}

@@ -144,7 +144,7 @@ func (r *run) earlierDraft(ctx context.Context, file string, saved []byte, given
 		return nil
 	}
 	flags := []string{"output=" + strconv.Quote(given.Output),
-		"data.train.path=" + strconv.Quote(given.Data.Train.Path)}
+		"data.train.path=" + strconv.Quote(given.Data.Train.Path.Full())}
 	if r.Draft.Label != "" {
 		flags = append(flags, "data.label.column="+strconv.Quote(r.Draft.Label))
 	}
@@ -176,17 +176,17 @@ func mayMeanDocuments(given *job.Job, overrides []string) bool {
 	}
 	label := given.Data.Label.Column
 	return (label == "folder" || findsTopics(given)) &&
-		job.HoldsDocumentsWith(given.Data.Train.Path, given.Data.Partitions(&given.Data.Train), cmp.Or(label, "text"))
+		job.HoldsDocumentsWith(given.Data.Train.Path.Full(), given.Data.Partitions(&given.Data.Train), cmp.Or(label, "text"))
 }
 
 // checkRereadable rejects data that a draft cannot read before the job does.
-func checkRereadable(path string) error {
-	_, command := job.Command(path)
-	info, err := os.Stat(path)
+func checkRereadable(path job.Location) error {
+	_, command := path.Command()
+	info, err := os.Stat(path.Full())
 	switch {
-	case command || job.IsStore(path) || job.IsBroker(path):
+	case command || path.IsStore() || path.IsBroker():
 		return exit.Usagef("%s needs a job file, as all databases, streams and commands do: see docs/reference/job.md",
-			job.Shown(path))
+			path)
 	case path == "-" || err == nil && !info.IsDir() && !info.Mode().IsRegular():
 		return exit.Usagef("a pipe can be read only once, but a job reads its data several times: " +
 			"copy it to a file and use that")
@@ -196,7 +196,7 @@ func checkRereadable(path string) error {
 
 // checkDraftable rejects data that a saved job could not read again as it is now.
 func checkDraftable(path, output string) error {
-	if err := checkRereadable(path); err != nil {
+	if err := checkRereadable(job.Location(path)); err != nil {
 		return err
 	}
 	if _, err := os.Stat(filepath.Join(path, draftFile)); err == nil {

@@ -194,7 +194,7 @@ func TestTrialRoom(t *testing.T) {
 			t.Errorf("%s: the first trial does not run alone", name)
 		}
 		fit := &tune.FoldRun{Job: new(job.Job), Seconds: c.seconds, Report: &artifact.Report{Rows: c.rows}}
-		fit.Job.Data.Train.Path = c.path
+		fit.Job.Data.Train.Path = job.Location(c.path)
 		if room.learn(fit, c.features); room.places() != c.places {
 			t.Errorf("%s: %d places, want %d", name, room.places(), c.places)
 		}

@@ -89,7 +89,7 @@ func tunedOutput(output string) string {
 func (r *tuning) trainCommandLine(baseline *job.Job) string {
 	line := "parley train " + access.Quoted(r.out)
 	if strings.Contains(baseline.Output, "://") { // a remote output may already hold a model
-		line += " " + access.Quoted("output="+strings.TrimRight(job.Shown(baseline.Output), "/")+"-tuned")
+		line += " " + access.Quoted("output="+strings.TrimRight(baseline.Output, "/")+"-tuned")
 	} else if free := tunedOutput(baseline.Output); free != baseline.Output {
 		// Overrides are relative to the job file.
 		if below, err := filepath.Rel(filepath.Dir(access.SharedPath(r.out)), free); err == nil {

@@ -29,7 +29,7 @@ func (r *run) applyInit(ctx context.Context, j *job.Job) (m *warmstart.Model, er
 	if j.Model.Init == "" {
 		return nil, nil
 	}
-	err = r.withEarlier(ctx, j.Model.Init, func(stored *artifact.Model, report *artifact.Report) (err error) {
+	err = r.withEarlier(ctx, j.Model.Init.Full(), func(stored *artifact.Model, report *artifact.Report) (err error) {
 		m, err = warmstart.New(stored, report)
 		return err
 	})
@@ -44,7 +44,7 @@ func (r *run) applyInit(ctx context.Context, j *job.Job) (m *warmstart.Model, er
 // the same features, and the weights come from the checkpoints.
 func (r *run) continueWarmStart(ctx context.Context, j *job.Job) bool {
 	initial := j.Model.Init
-	j.Model.Init = j.Output
+	j.Model.Init = job.Location(j.Output)
 	_, err := r.applyWarmStart(ctx, j)
 	j.Model.Init = initial
 	return err == nil
@@ -54,7 +54,7 @@ func (r *run) continueWarmStart(ctx context.Context, j *job.Job) bool {
 // command line asks for no kind, label or task of its own. Otherwise it returns "". It does so too for a model that
 // cannot be opened, which later steps report or, on the first run with model.start_from, accept.
 func (r *run) unsupervisedKind(ctx context.Context, given *job.Job) string {
-	path, err := job.AtHome(cmp.Or(given.Model.Init, given.Model.StartFrom))
+	path, err := job.AtHome(cmp.Or(given.Model.Init, given.Model.StartFrom).Full())
 	if err != nil || path == "" || given.Model.Kind != "" || given.Data.Label.Column != "" || r.Draft.Task != "" {
 		return ""
 	}
@@ -83,7 +83,7 @@ func (r *run) inherit(ctx context.Context, given *job.Job, task survey.Task) (in
 	if given.Model.Init == "" {
 		return in, nil
 	}
-	path, err := job.AtHome(given.Model.Init)
+	path, err := job.AtHome(given.Model.Init.Full())
 	if err != nil {
 		return in, err
 	}
@@ -97,7 +97,7 @@ func (r *run) inherit(ctx context.Context, given *job.Job, task survey.Task) (in
 		return in, err // the job reports another kind
 	}
 	if earlier.Model.About().RunsCode {
-		return in, exit.Usagef("model.init: %s is a %s model, from which no job can start: remove the key", job.Shown(path), m.Kind)
+		return in, exit.Usagef("model.init: %s is a %s model, from which no job can start: remove the key", job.Location(path), m.Kind)
 	}
 	if !earlier.Model.About().Supervised() {
 		if findsTopics(given) {
@@ -107,7 +107,7 @@ func (r *run) inherit(ctx context.Context, given *job.Job, task survey.Task) (in
 	}
 	if task != "" && earlier.Model.RowLoss().Labels.AreClasses() != (task == survey.Classification) {
 		return in, exit.Usagef("model.init: %s is not a model for %s: use another model, or another task",
-			job.Shown(given.Model.Init), task)
+			given.Model.Init, task)
 	}
 	in.addModel(&earlier.Model)
 	t, err := m.Transform()

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"testing"
 
+	"parley/internal/job"
 	"parley/predict"
 	"parley/predict/corpus"
 	"parley/predict/offline"
@@ -32,7 +33,7 @@ func (c searched) Load(ctx context.Context) (Loaded, error) {
 }
 
 func (c searched) Read(ctx context.Context, old *corpus.Snapshot) (*corpus.Snapshot, error) {
-	documents := corpus.Corpus{Input: offline.Input{Path: c.path, Keep: []string{"id", "year"}}, Model: c.model}
+	documents := corpus.Corpus{Input: offline.Input{Path: job.Location(c.path), Keep: []string{"id", "year"}}, Model: c.model}
 	defer documents.Close()
 	return documents.Snapshot(ctx, old)
 }

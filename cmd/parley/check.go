@@ -125,7 +125,7 @@ func (c *dataCheck) runTo(ctx context.Context, quarantine string) error {
 	if quarantine == "" {
 		return c.run(ctx)
 	}
-	err := access.CheckNotInput("--quarantine", quarantine, c.data.Train.Path, cmp.Or(c.data.Test, new(job.Source)).Path)
+	err := access.CheckNotInput("--quarantine", quarantine, c.data.Train.Path.Full(), cmp.Or(c.data.Test, new(job.Source)).Path.Full())
 	if err == nil {
 		err = checkReplaceable(ctx, "--quarantine", quarantine, beginsWith(artifact.QuarantineStart))
 	}

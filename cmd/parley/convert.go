@@ -110,15 +110,15 @@ func (o convertOptions) run(c *cobra.Command, from, to string) error {
 		return exit.With(exit.Usage, err)
 	}
 	if access.IsPartOf(to, from) || o.parts > 0 && access.IsPartOf(from, to) {
-		return exit.Usagef("%s would replace the input, which would be lost: choose another name", job.Shown(to))
+		return exit.Usagef("%s would replace the input, which would be lost: choose another name", job.Location(to))
 	}
 	if o.parts > 0 {
 		removeLeftovers(to)
-		if job.IsStore(from) {
+		if job.Location(from).IsStore() {
 			return o.stage(c.Context(), from, to)
 		}
 	}
-	return withInput(c, &from, &o.store, func() error {
+	return withInput(c, (*job.Location)(&from), &o.store, func() error {
 		if o.parts > 0 {
 			return o.splitFiles(c.Context(), from, to)
 		}
@@ -224,7 +224,7 @@ func (o convertOptions) source(path string) (s datashard.Source, labels objectiv
 			"convert the rows without --job and --model", model.Kind)
 	}
 	labels = model.RowLoss().Labels
-	s.Path, s.Unlabeled = path, o.unlabeled
+	s.Path, s.Unlabeled = job.Location(path), o.unlabeled
 	o.tableSelection.applyTo(&s)
 	detected := job.FormatAt(path, s.Partitions())
 	if (s.Format == "" || s.Format == job.Documents) && job.HoldsDocuments(path, s.Partitions()) {

@@ -28,7 +28,7 @@ func removeLeftovers(to string) {
 func (o *convertOptions) stage(ctx context.Context, from, to string) error {
 	began := time.Now()
 	r := o.store.Request
-	r.URL, r.Parts = from, o.parts
+	r.URL, r.Parts = job.Location(from), o.parts
 	remote := storage.Remote()
 	defer remote.Close()
 	f, err := o.createDirectory(ctx, remote, from, to)
@@ -82,7 +82,7 @@ func (o *convertOptions) splitFiles(ctx context.Context, from, to string) error 
 	if err != nil {
 		return err
 	}
-	m := &stage.Manifest{Source: stage.Source{Path: job.Shown(from), Select: o.store.Select}, Schema: stage.ColumnsOf(result.Schema), Rows: result.Rows}
+	m := &stage.Manifest{Source: stage.Source{Path: job.Location(from).String(), Select: o.store.Select}, Schema: stage.ColumnsOf(result.Schema), Rows: result.Rows}
 	if err := f.End(ctx, m); err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -66,7 +67,7 @@ Exit codes: 0 success, regardless of data quality; 2 usage error, or PATH cannot
 		if o.job && o.json {
 			return exit.Usagef("--job and --json are mutually exclusive: both write to standard output")
 		}
-		in, err := storage.OpenInput(c.Context(), args[0], c.InOrStdin(), &o.store)
+		in, err := storage.OpenInput(c.Context(), job.Location(args[0]), c.InOrStdin(), &o.store)
 		if err != nil {
 			return err
 		}
@@ -86,7 +87,7 @@ func (o *profileOptions) run(ctx context.Context, in *access.Input) (err error) 
 		if info, err := os.Stat(o.page); err == nil && info.IsDir() {
 			return exit.Usagef("--html %s: is a directory: give a file name", o.page)
 		}
-		if page, err = createPage(o.page, in.Path); err != nil {
+		if page, err = createPage(o.page, in.Path.Full()); err != nil {
 			return err
 		}
 		defer page.Abort()
@@ -114,7 +115,7 @@ func (o *profileOptions) profile(ctx context.Context, in *access.Input) (*survey
 	source := datashard.Source{Path: in.Path, Format: o.format, Columns: o.columns}
 	o.tableSelection.applyTo(&source)
 	if source.Format == "" {
-		source.Format = job.GuessAt(in.Path, source.Partitions())
+		source.Format = job.GuessAt(in.Path.Full(), source.Partitions())
 	}
 	remote := storage.Remote()
 	defer remote.Close()
@@ -133,18 +134,18 @@ func (o *profileOptions) profile(ctx context.Context, in *access.Input) (*survey
 	}
 	s.Catalog = o.store.Catalog
 	if s.Catalog != "" || in.Dir != "" {
-		s.Path = in.Name
+		s.Path = job.Location(in.Name)
 	}
 	if in.Dir != "" {
 		for i := range s.Places {
 			s.Places[i].File = in.Name
 		}
 	}
-	if o.job && (job.Shown(s.Path) != s.Path || job.Shown(s.Catalog) != s.Catalog) {
+	if o.job && slices.ContainsFunc([]job.Location{s.Path, s.Catalog, source.Labels, source.Vocab}, job.Location.HasSecrets) {
 		warnf("the job has no secrets of the address: give it in full to parley train, which names the key")
 	}
-	s.Path = job.Shown(s.Path)
-	s.Catalog = job.Shown(s.Catalog)
+	s.Path = s.Path.Redacted()
+	s.Catalog = s.Catalog.Redacted()
 	if o.label != "" && (!o.job || s.Rows == 0) {
 		err = s.SetLabel(o.label)
 	}
@@ -184,7 +185,7 @@ func (o *profileOptions) print(w io.Writer, s *survey.Survey, again bool) error 
 		display.Fprintf(w, "\nThis looks like a log of events, which needs no label: model: als recommends items to its users.\n")
 	}
 	if again && s.CanDraft() {
-		_, err := display.Fprintf(w, "\nA job to start from: parley data profile %s --job > job.yaml\n", strings.Join(o.commandLine(s.Path), " "))
+		_, err := display.Fprintf(w, "\nA job to start from: parley data profile %s --job > job.yaml\n", strings.Join(o.commandLine(s.Path.String()), " "))
 		return err
 	}
 	return nil
@@ -195,11 +196,11 @@ func (o *profileOptions) commandLine(path string) []string {
 	args := []string{access.Quoted(path)}
 	for _, flag := range []struct{ name, value string }{
 		{"format", o.format}, {"columns", strings.Join(o.columns, ",")}, {"label", o.label}, {"labels", o.labels}, {"vocab", o.vocab},
-		{"select", strings.Join(o.store.Select, ",")}, {"version", o.version}, {"as-of", o.asOf}, {"catalog", o.store.Catalog},
+		{"select", strings.Join(o.store.Select, ",")}, {"version", o.version}, {"as-of", o.asOf}, {"catalog", o.store.Catalog.String()},
 		{"table", o.store.Table}, {"query", o.store.Query}, {"where", o.store.Where}, {"order", o.store.Order},
 	} {
 		if flag.value != "" {
-			args = append(args, "--"+flag.name, access.Quoted(job.Shown(flag.value)))
+			args = append(args, "--"+flag.name, access.Quoted(job.Location(flag.value).String()))
 		}
 	}
 	return args

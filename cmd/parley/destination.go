@@ -173,7 +173,7 @@ func checkReplaceable(ctx context.Context, flag, name string, isOwn func(*io.Sec
 	defer file.Close() // read only
 	if size > 0 && !isOwn(io.NewSectionReader(file, 0, size)) {
 		return exit.Usagef("%s %s: this is no earlier result of the command, so Parley does not replace it: choose another file, "+
-			"or remove it", flag, job.Shown(name))
+			"or remove it", flag, job.Location(name))
 	}
 	return nil
 }
@@ -221,8 +221,8 @@ func checkNotOfModel(out string, m *artifact.Model) error {
 		return nil // the job of a later release may have unknown keys
 	}
 	for _, s := range []*job.Source{&j.Data.Train, j.Data.Test} {
-		if s != nil && (access.IsPartOf(out, s.Path) || access.IsPartOf(out, s.Labels) || access.IsPartOf(out, s.Vocab)) {
-			return exit.Usagef("--out %s is data of the model's job, which would be lost: choose another file", job.Shown(out))
+		if s != nil && (access.IsPartOf(out, s.Path.Full()) || access.IsPartOf(out, s.Labels.Full()) || access.IsPartOf(out, s.Vocab.Full())) {
+			return exit.Usagef("--out %s is data of the model's job, which would be lost: choose another file", job.Location(out))
 		}
 	}
 	return nil

@@ -103,7 +103,7 @@ func (f *evaluateFlags) register(c *cobra.Command) {
 	f.task.add(c)
 	f.code.add(c)
 	flags := c.Flags()
-	flags.StringVar(&f.rows.Labels, "labels", "", "label file of idx, uci-bow or matrix-market data")
+	flags.StringVar((*string)(&f.rows.Labels), "labels", "", "label file of idx, uci-bow or matrix-market data")
 	flags.StringSliceVar(&f.By, "by", nil, "also give the metrics for each value of these columns (comma-separated, or repeated)")
 	flags.StringVar(&f.Predictions, "predictions", "", "measure the stored predictions in this `COLUMN` instead of running "+
 		"the model; for class probabilities, a name in which * stands for each label")
@@ -134,11 +134,11 @@ func (f *evaluateFlags) run(c *cobra.Command, model string) error {
 	}
 	printWarnings(result.Warnings)
 	if page != nil {
-		data := job.Shown(f.rows.Path)
+		data := f.rows.Path.String()
 		if data == "-" {
 			data = access.StdinName
 		}
-		if err := finishPage(page, f.html, result.Page(job.Shown(model), data)); err != nil {
+		if err := finishPage(page, f.html, result.Page(job.Location(model).String(), data)); err != nil {
 			return err
 		}
 	}
@@ -167,7 +167,7 @@ func (f *evaluateFlags) evaluate(c *cobra.Command, path string) (result *evaluat
 	}
 	defer done()
 	defer model.Close()
-	warnTrainingData(model, path, f.rows.Path)
+	warnTrainingData(model, path, f.rows.Path.Full())
 	if c.Flags().Changed("against") {
 		if f.Against, done, err = storage.OpenScorer(c.Context(), f.against); err != nil {
 			return nil, fmt.Errorf("--against: %w", err)
@@ -213,7 +213,7 @@ func hasCode(models []*predict.Scorer) bool {
 func warnTrainingData(model *predict.Scorer, modelPath, dataPath string) {
 	j, err := model.Stored.MadeBy()
 	full, _ := filepath.Abs(dataPath)
-	if err == nil && widthOf(os.Stderr) > 0 && j.Data.Train.Path == full && j.Data.Train.Where == "" {
+	if err == nil && widthOf(os.Stderr) > 0 && j.Data.Train.Path.Full() == full && j.Data.Train.Where == "" {
 		warnf("the model was trained on this data, so these metrics are too optimistic: for those of held-out rows, run parley model show %s",
 			access.Quoted(modelPath))
 	}

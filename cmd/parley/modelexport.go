@@ -96,7 +96,7 @@ func exportFormat(name string, options sql.Options) (export.Format, error) {
 // exportModel writes the exported file atomically, or to standard output if out is empty.
 func exportModel(ctx context.Context, model string, format export.Format, out string) error {
 	if strings.Contains(out, "://") {
-		return exit.Usagef("--out %s: export writes only local files: give a local path", job.Shown(out))
+		return exit.Usagef("--out %s: export writes only local files: give a local path", job.Location(out))
 	}
 	if out != "" {
 		if _, err := (&destination{name: out}).exists(""); err != nil { // also rejects what is not a regular file

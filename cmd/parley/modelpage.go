@@ -25,7 +25,7 @@ func (m *shownModel) writePage(c *cobra.Command, file, data string) error {
 	}
 	parts := []chart.HTML{chart.Section("Metrics", chart.Text(m.describe(j)), metricsCard(&m.Metrics))}
 	if m.Explainer != nil {
-		if err := access.CheckNotInput("--html", file, data, j.Data.Train.Path); err != nil {
+		if err := access.CheckNotInput("--html", file, data, j.Data.Train.Path.Full()); err != nil {
 			return exit.With(exit.Usage, err)
 		}
 		shap, err := m.shapParts(c, data)
@@ -63,12 +63,12 @@ func (m *shownModel) shapParts(c *cobra.Command, data string) ([]chart.HTML, err
 	if data == "" {
 		return []chart.HTML{chart.Text("SHAP plots show the values of single rows. To add them, give some rows with --data FILE.")}, nil
 	}
-	rows, err := m.sample(c, predictRows{Input: offline.Input{Path: data}})
+	rows, err := m.sample(c, predictRows{Input: offline.Input{Path: job.Location(data)}})
 	if err != nil {
 		return nil, err
 	}
 	parts, err := m.Explainer.SHAPParts(rows)
-	return slices.Insert(parts, 0, chart.Text(fmt.Sprintf("These are %d rows of %s.", rows.Rows(), job.Shown(data)))), err
+	return slices.Insert(parts, 0, chart.Text(fmt.Sprintf("These are %d rows of %s.", rows.Rows(), job.Location(data)))), err
 }
 
 // sample returns valid rows from all parts of a dataset.
@@ -83,7 +83,7 @@ func (m *shownModel) sample(c *cobra.Command, from predictRows) (*batch.CSR, err
 		all.Add(&pieces[i], func(int) bool { return true })
 	}
 	if err == nil && all.Rows() == 0 {
-		err = exit.Usagef("%s has no rows that the model can read: parley predict says why", job.Shown(from.Path))
+		err = exit.Usagef("%s has no rows that the model can read: parley predict says why", from.Path)
 	}
 	return all, err
 }

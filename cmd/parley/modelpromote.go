@@ -50,7 +50,7 @@ found, another task, or a job is running with this output.`,
 		case asJSON:
 			return printJSON(os.Stdout, promoteResult{version, model.SHA256(), model.Identity()})
 		}
-		display.Printf("%s is published as version %d; SHA-256 %s\n", job.Shown(args[0]), version, model.SHA256())
+		display.Printf("%s is published as version %d; SHA-256 %s\n", job.Location(args[0]), version, model.SHA256())
 		return nil
 	}
 	return c

@@ -52,7 +52,7 @@ Exit codes: 0 success; 1 the output is unavailable; 2 usage error, or the output
 		}
 		if history.HasForeignModel {
 			warnf("the directory model of %s has a model that is none of its versions, and is not in use. The next job with "+
-				"run.publish, rollback or promotion keeps it as a version: delete it if that is not wanted", job.Shown(args[0]))
+				"run.publish, rollback or promotion keeps it as a version: delete it if that is not wanted", job.Location(args[0]))
 		}
 		r := retraining.Report{
 			Versions:   history.Summaries(),
@@ -63,7 +63,7 @@ Exit codes: 0 success; 1 the output is unavailable; 2 usage error, or the output
 			r.StreamRequires = streamRequirements(c.Context(), output, remote)
 		}
 		if c.Flags().Changed("html") {
-			if err := writePage(html, r.Page(job.Shown(args[0]))); err != nil {
+			if err := writePage(html, r.Page(job.Location(args[0]).String())); err != nil {
 				return err
 			}
 		}

@@ -62,7 +62,7 @@ func (f *scoreFlags) run(c *cobra.Command, model, data string) error {
 	if c.Flags().Changed("max-bad-rows") {
 		f.MaxBadRows = &f.maxBadRows
 	}
-	if err := cmp.Or(f.chooseFormat(), f.check(), access.CheckNotInput("--out", f.out, data, f.rows.Vocab)); err != nil {
+	if err := cmp.Or(f.chooseFormat(), f.check(), access.CheckNotInput("--out", f.out, data, f.rows.Vocab.Full())); err != nil {
 		return exit.With(exit.Usage, err)
 	}
 	model, release := f.task.pin(c.Context(), model)
@@ -114,7 +114,7 @@ func (f *scoreFlags) check() error {
 		return errors.New("--cluster requires --out: a file, directory or s3:// URL")
 	case f.task.cluster == "" && f.task.stage != "":
 		return errors.New("--stage requires --cluster")
-	case f.Directory && strings.TrimRight(access.SharedPath(f.out), "/") == strings.TrimRight(access.SharedPath(f.rows.Path), "/"):
+	case f.Directory && strings.TrimRight(access.SharedPath(f.out), "/") == strings.TrimRight(access.SharedPath(f.rows.Path.Full()), "/"):
 		return fmt.Errorf("--out %s is the input: choose another directory", f.out)
 	case f.writesToPipe() || f.Directory || strings.Contains(f.out, "://") || f.task.cluster != "":
 		return nil
@@ -137,7 +137,7 @@ func (f *scoreFlags) score(c *cobra.Command, remote *node.Remote, model string, 
 		return nil, err
 	}
 	showsRows := len(f.rows.Keep) > 0 || f.Explain > 0 // explanations name the categories and words of each row
-	f.Private = showsRows && access.ModeOfCopy(f.rows.Path) == 0o600
+	f.Private = showsRows && access.ModeOfCopy(f.rows.Path.Full()) == 0o600
 	if f.Private {
 		out.MakePrivate()
 	}
@@ -241,7 +241,7 @@ func (f *scoreFlags) writeStream(scorer *predict.Scorer, write func(io.Writer) e
 func (f *scoreFlags) scoreOnCluster(ctx context.Context, remote *node.Remote, command, model string,
 	scorer *predict.Scorer, out *scoring.Output) (*scoring.Result, error) {
 	download := out
-	if _, runs := job.Command(f.rows.Path); f.task.stage == "" && (runs || job.IsStore(f.rows.Path)) {
+	if _, runs := f.rows.Path.Command(); f.task.stage == "" && (runs || f.rows.Path.IsStore()) {
 		dir, name := path.Split(strings.TrimRight(access.SharedPath(f.out), "/"))
 		f.task.stage = dir + "." + name + ".stage"
 		// The rows are staged beside the output, so the trainers must share its directory and nothing is downloaded.

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/datashard"
+	"parley/internal/job"
 	"parley/internal/rows/dictionary"
 	"parley/node/access"
 	"parley/node/exit"
@@ -223,7 +224,7 @@ func readItems(c *cobra.Command, s *predict.Scorer, flag, value string) (ids *di
 	if listed != nil || err != nil {
 		return dictionary.Of(slices.Compact(slices.Sorted(slices.Values(listed)))), err
 	}
-	rows := predictRows{Input: offline.Input{Path: value, IDColumns: []string{s.Recommender.Item, "item"}}}
+	rows := predictRows{Input: offline.Input{Path: job.Location(value), IDColumns: []string{s.Recommender.Item, "item"}}}
 	err = rows.open(c, s.Stored, func(d *offline.Dataset) (err error) {
 		ids, err = d.ReadIDs(c.Context(), s.Recommender.Items)
 		return err

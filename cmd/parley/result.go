@@ -103,7 +103,7 @@ func printResult(out io.Writer, result *runner.Result, embedded bool) error {
 	if result.JobFile != "" {
 		display.Fprintf(out, "job     %s\n", result.JobFile)
 	}
-	model, arguments := access.Quoted(output), cmp.Or(words.Arguments, access.Quoted(access.ShortPath(job.Shown(testPath(j)))))
+	model, arguments := access.Quoted(output), cmp.Or(words.Arguments, access.Quoted(access.ShortPath(job.Location(testPath(j)).String())))
 	display.Fprintf(out, "\nnext: parley %s %s %s%s\n      parley %s %s\n", words.Use, model, arguments, words.UseFlags, words.Show, model)
 	return nil
 }
@@ -257,10 +257,10 @@ func printMetrics(out io.Writer, m *artifact.Metrics) error {
 // testPath returns the data for the command that is suggested after training.
 func testPath(j *job.Job) string {
 	path := cmp.Or(j.Data.Test, &j.Data.Train).Path
-	if job.IsBroker(path) || stage.Wrote(j.Data.Stage, path) { // only training reads a broker, and staged rows are deleted
+	if path.IsBroker() || stage.Wrote(j.Data.Stage, path.Full()) { // only training reads a broker, and staged rows are deleted
 		return "FILE"
 	}
-	return path
+	return path.Full()
 }
 
 // printFolds prints the mean and the standard deviation of each metric. c may be nil.

@@ -27,7 +27,7 @@ func storeFlags(c *cobra.Command, r *access.StoreRequest, version, asOf *string)
 	f := c.Flags()
 	f.StringVar(version, "version", "", "version of a Delta table, or snapshot ID, branch or tag of an Iceberg table (default: the latest)")
 	f.StringVar(asOf, "as-of", "", "timestamp: read the table version that was current at that time")
-	f.StringVar(&r.Catalog, "catalog", "", "URL of an Iceberg catalog; the path is then a table name, such as shop.orders")
+	f.StringVar((*string)(&r.Catalog), "catalog", "", "URL of an Iceberg catalog; the path is then a table name, such as shop.orders")
 	f.StringVar(&r.Table, "table", "", "for a database such as postgres://: the table to read")
 	f.StringVar(&r.Query, "query", "", "for a database: a query in its own language, instead of --table")
 	f.StringVar(&r.Where, "where", "", "row filter, such as \"price > 10 and city = 'Oslo'\"; for a database, in its own language")
@@ -48,7 +48,7 @@ func selectionFlags(c *cobra.Command, o *tableSelection) {
 func (o *tableSelection) applyTo(s *datashard.Source) {
 	s.Version, s.AsOf, s.Where = job.TableVersion(o.version), o.asOf, o.store.Where
 	s.LastPartitions, s.Pin = 0, "" // like where, these are about the data of a job
-	s.Labels, s.Vocab = cmp.Or(o.labels, s.Labels), cmp.Or(o.vocab, s.Vocab)
+	s.Labels, s.Vocab = cmp.Or(job.Location(o.labels), s.Labels), cmp.Or(job.Location(o.vocab), s.Vocab)
 	if o.store.Select != nil {
 		s.Select = o.store.Select
 	}
@@ -67,7 +67,7 @@ func rowFlags(c *cobra.Command, rows *predictRows) {
 }
 
 func vocabFlag(c *cobra.Command, rows *predictRows) {
-	c.Flags().StringVar(&rows.Vocab, "vocab", "", "vocabulary file of uci-bow or matrix-market data, if its words or their order differ from the training data")
+	c.Flags().StringVar((*string)(&rows.Vocab), "vocab", "", "vocabulary file of uci-bow or matrix-market data, if its words or their order differ from the training data")
 }
 
 func formatFlags(c *cobra.Command, rows *predictRows) {
@@ -83,7 +83,7 @@ func keepFlag(c *cobra.Command, rows *predictRows) {
 
 // setPath completes the input once the flags are parsed.
 func (p *predictRows) setPath(c *cobra.Command, path string) {
-	p.Path = path
+	p.Path = job.Location(path)
 	p.HasColumns = c.Flags().Changed("columns")
 }
 
@@ -111,13 +111,13 @@ func (p predictRows) read(f func(offline.Reader, offline.Input) error) error {
 
 // withInput calls do with *path set to a seekable copy of the input, if one is needed. It modifies r as storage.OpenInput
 // does.
-func withInput(c *cobra.Command, path *string, r *access.StoreRequest, do func() error) error {
+func withInput(c *cobra.Command, path *job.Location, r *access.StoreRequest, do func() error) error {
 	in, err := storage.OpenInput(c.Context(), *path, c.InOrStdin(), r)
 	if err != nil {
 		return err
 	}
 	defer in.Close()
-	defer func(before string) { *path = before }(*path)
+	defer func(before job.Location) { *path = before }(*path)
 	*path = in.Path
 	return in.Explain(do())
 }

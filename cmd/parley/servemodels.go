@@ -54,12 +54,12 @@ func (o *serveOptions) entries(args []string, remote *node.Remote) ([]serve.Entr
 	}
 	entries := make([]serve.Entry, len(args))
 	for i := range entries {
-		entries[i] = serve.Entry{Name: names[i], Loader: loader.Loader{Store: remote, Path: paths[i], Corpus: corpora[i], Warn: printWarning,
-			Keep: kept[i], Cache: cache, Require: required[i], RequireData: rows[i],
+		entries[i] = serve.Entry{Name: names[i], Loader: loader.Loader{Store: remote, Path: job.Location(paths[i]), Corpus: job.Location(corpora[i]), Warn: printWarning,
+			Keep: kept[i], Cache: cache, Require: required[i], RequireData: job.Location(rows[i]),
 			AllowExec: o.code.allowExec, Device: o.code.device, Print: printOfModel}}
 		entries[i].ContractFile = o.contractFile(names[i], paths[i])
 		if shadows[i] != "" {
-			entries[i].Shadow = loader.Loader{Store: remote, Path: shadows[i], AllowExec: o.code.allowExec, Device: o.code.device, Print: printOfModel}
+			entries[i].Shadow = loader.Loader{Store: remote, Path: job.Location(shadows[i]), AllowExec: o.code.allowExec, Device: o.code.device, Print: printOfModel}
 		}
 	}
 	return entries, nil
@@ -80,7 +80,7 @@ func (o *serveOptions) contractFile(name, location string) string {
 		}
 		dir = filepath.Join(cache, "parley-data")
 	}
-	location = strings.TrimSuffix(job.Shown(location), "/")
+	location = strings.TrimSuffix(job.Location(location).String(), "/")
 	if absolute, err := filepath.Abs(location); err == nil && !strings.Contains(location, "://") {
 		location = absolute
 	}
@@ -145,7 +145,7 @@ func requirementsOf(values, names, rows []string) ([]require.List, error) {
 	}
 	for i := range rows {
 		if rows[i] != "" && lists[i] == nil {
-			return nil, fmt.Errorf("--require-data %s is not used: add --require, such as 'auc>=0.8'", job.Shown(rows[i]))
+			return nil, fmt.Errorf("--require-data %s is not used: add --require, such as 'auc>=0.8'", job.Location(rows[i]))
 		}
 	}
 	return lists, nil

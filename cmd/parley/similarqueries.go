@@ -22,7 +22,7 @@ import (
 
 // runQueries is parley similar with --queries.
 func (o *similarOptions) runQueries(c *cobra.Command, model string) error {
-	same := filepath.Clean(o.queries) == filepath.Clean(o.rows.Path)
+	same := filepath.Clean(o.queries) == filepath.Clean(o.rows.Path.Full())
 	switch {
 	case o.asJSON && slices.Contains(o.rows.Keep, "query"):
 		return exit.Usagef("--keep: the JSON objects have the field query already: rename that column in the data, or omit --json")
@@ -33,7 +33,7 @@ func (o *similarOptions) runQueries(c *cobra.Command, model string) error {
 		if same {
 			return o.searchAll(c.Context(), m, documents, documents)
 		}
-		return withInput(c, &o.queries, new(access.StoreRequest), func() error {
+		return withInput(c, (*job.Location)(&o.queries), new(access.StoreRequest), func() error {
 			j, err := m.Stored.MadeBy()
 			if err != nil {
 				return err
@@ -50,17 +50,17 @@ func (o *similarOptions) runQueries(c *cobra.Command, model string) error {
 // queriesInput returns how to read queries that are not the corpus, given the format of the training data and its
 // column of text, if it has one.
 func (o *similarOptions) queriesInput(trained, textColumn string) offline.Input {
-	in := offline.Input{Path: o.queries, Format: o.queriesFormat, LineColumn: textColumn}
-	known := cmp.Or(in.Format, job.FormatAt(in.Path, in.Partitions()))
+	in := offline.Input{Path: job.Location(o.queries), Format: o.queriesFormat, LineColumn: textColumn}
+	known := cmp.Or(in.Format, job.FormatAt(in.Path.Full(), in.Partitions()))
 	if known == "" {
 		in.Format = o.rows.Format
 		// A file in the first three of these formats would have been recognized, and as a document it would be one query.
 		ruledOut := slices.Contains([]string{"jsonl", "parquet", "arrow", job.Documents}, cmp.Or(in.Format, trained))
-		if head := datafile.Head(in.Path); textColumn != "" && ruledOut && head != nil && datafile.TypeOf(head) == nil {
+		if head := datafile.Head(in.Path.Full()); textColumn != "" && ruledOut && head != nil && datafile.TypeOf(head) == nil {
 			in.Format = "text"
 		}
 	}
-	ofCorpus := cmp.Or(o.rows.Format, job.FormatAt(o.rows.Path, o.rows.Partitions()), trained)
+	ofCorpus := cmp.Or(o.rows.Format, job.FormatAt(o.rows.Path.Full(), o.rows.Partitions()), trained)
 	if cmp.Or(known, in.Format, trained) == ofCorpus {
 		in.Columns, in.HasColumns, in.Vocab = o.rows.Columns, o.rows.HasColumns, o.rows.Vocab
 	}

@@ -29,19 +29,19 @@ func (o *taskFlags) job(t job.Task, rows predictRows, output string) (*job.Job, 
 	r := rows.store
 	source := job.Source{Path: rows.Path, Format: rows.Format, Vocab: access.SharedPath(rows.Vocab), Labels: access.SharedPath(rows.Labels),
 		Version: job.TableVersion(rows.Version), AsOf: rows.AsOf, Table: r.Table, Query: r.Query, Where: r.Where, Order: r.Order}
-	_, command := job.Command(rows.Path)
-	switch info, err := os.Stat(rows.Path); {
+	_, command := rows.Path.Command()
+	switch info, err := os.Stat(rows.Path.Full()); {
 	case r.Catalog != "":
-		source.Path, source.Catalog, source.Table = "", r.Catalog, rows.Path
-	case command || job.IsStore(rows.Path):
+		source.Path, source.Catalog, source.Table = "", r.Catalog, rows.Path.Full()
+	case command || rows.Path.IsStore():
 		if o.stage == "" {
 			return nil, exit.Usagef("with --cluster, the rows of a database or command are staged as files: give a shared directory with --stage")
 		}
 		if command && source.Format == "" {
-			source.Format = job.FormatAt(rows.Path, rows.Partitions())
+			source.Format = job.FormatAt(rows.Path.Full(), rows.Partitions())
 		}
 	case r.Table+r.Query+r.Order != "":
-		return nil, exit.Usagef("%s: --table, --query and --order apply only to databases such as postgres://", job.Shown(rows.Path))
+		return nil, exit.Usagef("%s: --table, --query and --order apply only to databases such as postgres://", rows.Path)
 	case rows.Path == "-" || err == nil && !info.Mode().IsRegular() && !info.IsDir():
 		return nil, exit.Usagef("trainers cannot read standard input or a pipe: write the rows to a file, or omit --cluster")
 	default:

@@ -18,7 +18,7 @@ import (
 // writeTopicPage writes the topic browser atomically to the file out. If there is a corpus, it also sets the
 // coherence of the topics.
 func writeTopicPage(ctx context.Context, out string, m *artifact.Model, list []explain.Topic, input predictRows) error {
-	f, err := createPage(out, input.Path)
+	f, err := createPage(out, input.Path.Full())
 	if err != nil {
 		return err
 	}

@@ -52,7 +52,7 @@ cannot be read.`,
 	}
 	c.Flags().IntVar(&f.top, "top", 10, "number of terms for each topic")
 	c.Flags().BoolVar(&f.asJSON, "json", false, "print a JSON array with an object for each topic")
-	c.Flags().StringVar(&f.corpus.Path, "corpus", "", "documents on which to measure topic coherence, and from which --html takes examples")
+	c.Flags().StringVar((*string)(&f.corpus.Path), "corpus", "", "documents on which to measure topic coherence, and from which --html takes examples")
 	c.Flags().StringVar(&f.page, "html", "", "also write an interactive topic browser to this file")
 	rowFlags(c, &f.corpus)
 	c.RunE = func(c *cobra.Command, args []string) error { return f.run(c, args[0]) }

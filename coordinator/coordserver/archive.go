@@ -19,7 +19,6 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/artifact"
-	"parley/internal/job"
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -154,5 +153,5 @@ func DeliveredTo(dir string, id param.JobID) string {
 	if err != nil || json.Unmarshal(text, &state) != nil || !state.Delivery.Done {
 		return ""
 	}
-	return job.Shown(state.Spec.Output)
+	return state.Spec.Output
 }

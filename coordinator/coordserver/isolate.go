@@ -100,5 +100,5 @@ func (jd *jobDriver) setAsideLocked(r *jobRecord, cause error) {
 	r.over = false
 	jd.abortLocked(r, fmt.Errorf("the job's stored state cannot be loaded: %w. It was moved to %s%s/%s; "+
 		"parley resume %s continues from the last checkpoint",
-		cause, jd.store.dir, BrokenSuffix, r.setAside, cmp.Or(job.Shown(r.job.Output), "OUTPUT")))
+		cause, jd.store.dir, BrokenSuffix, r.setAside, cmp.Or(r.job.Output, "OUTPUT")))
 }

@@ -235,7 +235,7 @@ func (r *jobRecord) describe(config *Config, now time.Time, detailed bool) *parl
 	}
 	if r.over {
 		// A job whose results are still being copied to its output is shown in the phase saving.
-		r.delivery.describe(m, job.Shown(r.job.Output))
+		r.delivery.describe(m, r.job.Output)
 		m.Ended = r.ended.UnixMilli()
 		m.KeptUntil = r.ended.Add(config.Keep.For).UnixMilli()
 	}
@@ -324,7 +324,7 @@ func scoreOf(o *parleyv1.Outcome) *parleyv1.JobScore {
 // dataOf names the rows of a job, without secrets.
 func dataOf(j *job.Job) string {
 	source := &j.Data.Train
-	name := job.Shown(cmp.Or(source.Path, source.Catalog))
+	name := cmp.Or(source.Path, source.Catalog).String()
 	if source.Table != "" {
 		name += " " + source.Table
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"parley/datashard"
+	"parley/internal/job"
 )
 
 // BenchmarkRun converts 4 MB of five columns, and of libsvm text with 20 values a
@@ -25,7 +26,7 @@ func BenchmarkRun(b *testing.B) {
 		}
 		svm.WriteByte('\n')
 	}
-	cells, rows := datashard.Source{Path: put(b, "s.csv", csv.String())}, datashard.Source{Path: put(b, "s.svm", svm.String())}
+	cells, rows := datashard.Source{Path: job.Location(put(b, "s.csv", csv.String()))}, datashard.Source{Path: job.Location(put(b, "s.svm", svm.String()))}
 	for _, c := range []struct {
 		from   string
 		source datashard.Source

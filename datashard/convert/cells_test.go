@@ -35,12 +35,12 @@ func cellSources(t testing.TB) map[string]datashard.Source {
 		"1,,,90210,,,\" x \t\",,7\n" +
 		"0,999999999999999,-1.25e+30,02,0.10,true,é\r,x,\n"
 	return map[string]datashard.Source{
-		"csv":   {Path: put(t, "s.csv", csv)},
-		"tsv":   {Path: put(t, "s.tsv", strings.ReplaceAll(strings.ReplaceAll(csv, "\t", ";"), ",", "\t"))},
-		"bare":  {Path: put(t, "s.csv", "1,a\n0,b\n"), Columns: []string{"y", "name"}},
-		"one":   {Path: put(t, "s.csv", "only\n1\n\n\"\"\nx\n")},
-		"jsonl": {Path: put(t, "s.jsonl", `{"label":1,"a":{"b":2.50,"c":"x\ny"},"d":true,"big":12345678901234567890,"e.f":"\u00e9"}`+"\n"+`{"label":0,"a":{"b":-0,"c":""},"d":null,"list":[1],"e.f":"1"}`+"\n")},
-		"text":  {Path: put(t, "s.txt", "one line\n\n\"quoted\", it says\r\nlast"), Format: "text"},
+		"csv":   {Path: job.Location(put(t, "s.csv", csv))},
+		"tsv":   {Path: job.Location(put(t, "s.tsv", strings.ReplaceAll(strings.ReplaceAll(csv, "\t", ";"), ",", "\t")))},
+		"bare":  {Path: job.Location(put(t, "s.csv", "1,a\n0,b\n")), Columns: []string{"y", "name"}},
+		"one":   {Path: job.Location(put(t, "s.csv", "only\n1\n\n\"\"\nx\n"))},
+		"jsonl": {Path: job.Location(put(t, "s.jsonl", `{"label":1,"a":{"b":2.50,"c":"x\ny"},"d":true,"big":12345678901234567890,"e.f":"\u00e9"}`+"\n"+`{"label":0,"a":{"b":-0,"c":""},"d":null,"list":[1],"e.f":"1"}`+"\n"))},
+		"text":  {Path: job.Location(put(t, "s.txt", "one line\n\n\"quoted\", it says\r\nlast")), Format: "text"},
 	}
 }
 
@@ -59,7 +59,7 @@ func TestCells(t *testing.T) {
 				if testing.Short() && again != target {
 					continue
 				}
-				_, second := convert(t, datashard.Source{Path: path}, again, Options{})
+				_, second := convert(t, datashard.Source{Path: job.Location(path)}, again, Options{})
 				compareCells(t, name+" to "+target+" to "+again, names, rows, second)
 			}
 		}
@@ -80,7 +80,7 @@ func alike(a, b string) bool {
 
 func compareCells(t *testing.T, what string, names []string, rows [][]string, path string) {
 	t.Helper()
-	gotNames, got := cellsOf(t, datashard.Source{Path: path})
+	gotNames, got := cellsOf(t, datashard.Source{Path: job.Location(path)})
 	if diff := cmp.Diff(names, gotNames); diff != "" {
 		t.Fatalf("%s: names (-want +got)\n%s", what, diff)
 	}
@@ -103,7 +103,7 @@ func TestSameRows(t *testing.T) {
 		}
 		fmt.Fprintf(&text, "%s,%s,%s,%03d,2020-01-%02d %02d:00,\"word%d, both\"\n", []string{"no", "yes"}[i%2], age, city, i%13, 1+i%28, i%24, i%9)
 	}
-	source := datashard.Source{Path: put(t, "s.csv", text.String())}
+	source := datashard.Source{Path: job.Location(put(t, "s.csv", text.String()))}
 	for name, spec := range map[string]fitting.Spec{
 		"auto":  {Label: &job.Label{Column: "y"}},
 		"text":  {Label: &job.Label{Column: "y"}, Text: &job.Text{Field: job.ColumnNames{"note"}, Weight: "count", IDF: "smooth", NGrams: []int{1, 1}, Stop: job.StopWords{Language: "none"}, MinDF: 1, MaxDF: 1}},
@@ -114,7 +114,7 @@ func TestSameRows(t *testing.T) {
 		m, rows := rowsOf(t, source)
 		for _, target := range sampledTargets() {
 			_, path := convert(t, datashard.Source{Path: source.Path}, target, Options{})
-			got, gotRows := rowsOf(t, datashard.Source{Path: path, Spec: spec})
+			got, gotRows := rowsOf(t, datashard.Source{Path: job.Location(path), Spec: spec})
 			if diff := diffRows(rows, gotRows); diff != "" || m.Columns != got.Columns || string(m.Transform) != string(got.Transform) {
 				t.Errorf("%s, %s: columns %d and %d (-want +got)\n%s", name, target, m.Columns, got.Columns, diff)
 			}
@@ -124,7 +124,7 @@ func TestSameRows(t *testing.T) {
 
 // TestWritten has what is written byte by byte.
 func TestWritten(t *testing.T) {
-	source := datashard.Source{Path: put(t, "s.csv", "a,\"b\"\"\",c,d\n1,x,true,007\n2.50,,false,1\n")}
+	source := datashard.Source{Path: job.Location(put(t, "s.csv", "a,\"b\"\"\",c,d\n1,x,true,007\n2.50,,false,1\n"))}
 	for target, want := range map[string]string{
 		"x.jsonl": "{\"a\":1,\"b\\\"\":\"x\",\"c\":true,\"d\":\"007\"}\n{\"a\":2.50,\"b\\\"\":null,\"c\":false,\"d\":\"1\"}\n",
 		"x.csv":   "a,\"b\"\"\",c,d\n1,x,true,007\n2.50,,false,1\n",
@@ -144,13 +144,13 @@ func TestPredictionsOfConverted(t *testing.T) {
 		fmt.Fprintf(&text, "%d,\"1.%d,125\"\n", i%2, 100+i)
 	}
 	spec := fitting.Spec{Label: &job.Label{Column: "y"}, Rules: feature.Rules}
-	source := datashard.Source{Path: put(t, "s.csv", text.String()), Spec: spec}
+	source := datashard.Source{Path: job.Location(put(t, "s.csv", text.String())), Spec: spec}
 	m, _ := rowsOf(t, source)
 	fitted := &datashard.FittedInput{Transform: m.Transform, Columns: m.Columns}
 	_, want := rowsOf(t, datashard.Source{Path: source.Path, Fitted: fitted, Unlabeled: true})
 	for _, target := range cellTargets {
 		_, path := convert(t, datashard.Source{Path: source.Path}, target, Options{})
-		if _, got := rowsOf(t, datashard.Source{Path: path, Fitted: fitted, Unlabeled: true}); !cmp.Equal(want, got) {
+		if _, got := rowsOf(t, datashard.Source{Path: job.Location(path), Fitted: fitted, Unlabeled: true}); !cmp.Equal(want, got) {
 			t.Errorf("%s: %s", target, cmp.Diff(want, got))
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/internal/feature"
 	"parley/internal/feature/fitting"
+	"parley/internal/job"
 	"parley/internal/parse/cell"
 )
 
@@ -84,13 +85,13 @@ func TestTypes(t *testing.T) {
 		want[c.name] = c.want
 	}
 	path := put(t, "s.csv", lines[0].String()+"\n"+lines[1].String()+"\n"+lines[2].String()+"\n")
-	_, path = convert(t, datashard.Source{Path: path}, "x.parquet", Options{})
+	_, path = convert(t, datashard.Source{Path: job.Location(path)}, "x.parquet", Options{})
 	types, cells := typesOf(t, path)
 	if diff := cmp.Diff(want, types); diff != "" {
 		t.Errorf("(-want +got)\n%s", diff)
 	}
-	_, arrow := convert(t, datashard.Source{Path: path}, "x.arrow", Options{})
-	_, again := convert(t, datashard.Source{Path: arrow}, "x.parquet", Options{})
+	_, arrow := convert(t, datashard.Source{Path: job.Location(path)}, "x.arrow", Options{})
+	_, again := convert(t, datashard.Source{Path: job.Location(arrow)}, "x.parquet", Options{})
 	sameTypes, sameCells := typesOf(t, again)
 	if diff := cmp.Diff(want, sameTypes) + cmp.Diff(cells, sameCells); diff != "" {
 		t.Errorf("by way of arrow: (-want +got)\n%s", diff)
@@ -99,7 +100,7 @@ func TestTypes(t *testing.T) {
 
 // TestDecimalsStayDecimals has a type that only typed files have.
 func TestDecimalsStayDecimals(t *testing.T) {
-	_, text := convert(t, datashard.Source{Path: put(t, "s.csv", "price,names\n2.50,a\n3,b\n")}, "x.parquet", Options{})
+	_, text := convert(t, datashard.Source{Path: job.Location(put(t, "s.csv", "price,names\n2.50,a\n3,b\n"))}, "x.parquet", Options{})
 	if types, _ := typesOf(t, text); types["price"] != "double" {
 		t.Fatal(types)
 	}
@@ -114,7 +115,7 @@ func TestDecimalsStayDecimals(t *testing.T) {
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
 	}
-	source := datashard.Source{Path: put(t, "s.parquet", b.String())}
+	source := datashard.Source{Path: job.Location(put(t, "s.parquet", b.String()))}
 	for target, want := range map[string]map[string]string{
 		"x.parquet": {"price": "decimal(7,2)", "code": "string"}, "x.arrow": {"price": "decimal(7, 2)", "code": "utf8"},
 	} {
@@ -133,8 +134,8 @@ func TestDecimalsStayDecimals(t *testing.T) {
 func TestCategoricalStaysCategorical(t *testing.T) {
 	path := "../testdata/categorical.parquet"
 	for _, target := range []string{"x.arrow", "x.parquet"} {
-		_, path = convert(t, datashard.Source{Path: path}, target, Options{})
-		kinds := open(t, datashard.Source{Path: path, Spec: fitting.Spec{Rules: feature.Rules}}).Schema().Kinds()
+		_, path = convert(t, datashard.Source{Path: job.Location(path)}, target, Options{})
+		kinds := open(t, datashard.Source{Path: job.Location(path), Spec: fitting.Spec{Rules: feature.Rules}}).Schema().Kinds()
 		if kinds["zone"] != string(cell.AsCategory) || kinds["size"] != string(cell.AsNumber) {
 			t.Errorf("%s: %v, want zone categorical and size numeric", target, kinds)
 		}
@@ -143,7 +144,7 @@ func TestCategoricalStaysCategorical(t *testing.T) {
 
 // TestNumbersInJSON keeps numbers numbers, whatever stands for missing ones.
 func TestNumbersInJSON(t *testing.T) {
-	source := datashard.Source{Path: put(t, "s.csv", "a,b,c,d\n1,.5,\"1.234,50\",007\nNA,,\"2,5\",1\n\"\",+3,,2\n")}
+	source := datashard.Source{Path: job.Location(put(t, "s.csv", "a,b,c,d\n1,.5,\"1.234,50\",007\nNA,,\"2,5\",1\n\"\",+3,,2\n"))}
 	const want = `{"a":1,"b":0.5,"c":"1.234,50","d":"007"}` + "\n" + `{"a":null,"b":null,"c":"2,5","d":"1"}` + "\n" + `{"a":null,"b":3,"c":null,"d":"2"}` + "\n"
 	if _, text, err := run(t, source, "x.jsonl", Options{}); err != nil || text != want {
 		t.Errorf("%v\n got %s\nwant %s", err, text, want)
@@ -151,10 +152,10 @@ func TestNumbersInJSON(t *testing.T) {
 }
 
 func TestThousandsKeepTheirValue(t *testing.T) {
-	source := datashard.Source{Path: put(t, "rents.csv", "area;rent\n60,5;1.042\n51,5;850\n")}
+	source := datashard.Source{Path: job.Location(put(t, "rents.csv", "area;rent\n60,5;1.042\n51,5;850\n"))}
 	for _, name := range []string{"a.jsonl", "a.parquet"} {
 		_, path := convert(t, source, name, Options{})
-		if _, rows := cellsOf(t, datashard.Source{Path: path}); rows[0][1] != "1042" {
+		if _, rows := cellsOf(t, datashard.Source{Path: job.Location(path)}); rows[0][1] != "1042" {
 			t.Errorf("%s has the rows %q", name, rows)
 		}
 	}

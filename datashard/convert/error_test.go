@@ -76,11 +76,11 @@ func TestErrors(t *testing.T) {
 		{name: "s.csv", text: "y,a\n1,2\nz,3\n", target: "x.svm", options: Options{Features: true},
 			source: datashard.Source{Spec: fitting.Spec{Label: &job.Label{Column: "y", Map: map[string]float64{"1": 1}}}}, want: `s.csv:3: label "z" `},
 	} {
-		c.source.Path = put(t, c.name, c.text)
+		c.source.Path = job.Location(put(t, c.name, c.text))
 		_, _, err := run(t, c.source, c.target, c.options)
 		got := ""
 		if err != nil {
-			got = strings.ReplaceAll(err.Error(), filepath.Dir(c.source.Path)+"/", "")
+			got = strings.ReplaceAll(err.Error(), filepath.Dir(c.source.Path.Full())+"/", "")
 		}
 		if !strings.HasPrefix(got, c.want) || got == "" || param.KindOf(err) != param.Invalid {
 			t.Errorf("%s to %s: %v\n got %s\nwant %s", c.name, c.target, param.KindOf(err), got, c.want)
@@ -108,7 +108,7 @@ func TestFull(t *testing.T) {
 		fmt.Fprintf(&csv, "%d,%d\n", i%2, i*i)
 		fmt.Fprintf(&svm, "%d %d:%d\n", i%2, 1+i%50, i*i)
 	}
-	cells, rows := datashard.Source{Path: put(t, "s.csv", csv.String())}, datashard.Source{Path: put(t, "s.svm", svm.String())}
+	cells, rows := datashard.Source{Path: job.Location(put(t, "s.csv", csv.String()))}, datashard.Source{Path: job.Location(put(t, "s.svm", svm.String()))}
 	for target, sources := range map[string][]datashard.Source{
 		"x.csv": {cells, rows}, "x.jsonl.zst": {cells, rows}, "x.arrow": {cells, rows}, "x.parquet": {cells, rows}, "x.svm.gz": {rows}, "x.vw": {rows}, "x.npz": {rows}} {
 		for _, source := range sources {
@@ -134,7 +134,7 @@ func TestCancelled(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	for _, name := range []string{"s.csv", "s.svm"} {
-		d := open(t, datashard.Source{Path: put(t, name, "1,2\n")})
+		d := open(t, datashard.Source{Path: job.Location(put(t, name, "1,2\n"))})
 		to, _ := TargetOf("x.arrow")
 		if _, err := Run(ctx, d, to, &failing{1 << 20}, Options{}); !errors.Is(err, context.Canceled) {
 			t.Errorf("%s: %v", name, err)

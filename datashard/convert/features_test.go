@@ -44,13 +44,13 @@ func sparseSources(t testing.TB) map[string]datashard.Source {
 	}
 	idx := "\x00\x00\x08\x03\x00\x00\x00\x02\x00\x00\x00\x01\x00\x00\x00\x03" + "\x00\x05\x00" + "\x00\x01\xff"
 	return map[string]datashard.Source{
-		"from 1":  {Path: put(t, "s.svm", one.String())},
-		"from 0":  {Path: put(t, "s.svm", zero.String())},
-		"hashed":  {Path: put(t, "s.svm", one.String()), Spec: fitting.Spec{Hash: &job.Hash{Bits: 4}}},
-		"vw":      {Path: put(t, "s.vw", vw.String())},
-		"vw 5":    {Path: put(t, "s.vw", vw.String()), Spec: fitting.Spec{Hash: &job.Hash{Bits: 5}}},
-		"idx":     {Path: put(t, "s", idx), Format: "idx", Labels: put(t, "l", "\x00\x00\x08\x01\x00\x00\x00\x02\x07\x01")},
-		"uci-bow": {Path: put(t, "s.txt", "2\n5\n3\n1 1 2\n1 4 1\n2 2 3\n"), Format: "uci-bow", Labels: put(t, "l", "1\n0\n"), Vocab: put(t, "v", "a\nb\nc\nd\ne\n")},
+		"from 1":  {Path: job.Location(put(t, "s.svm", one.String()))},
+		"from 0":  {Path: job.Location(put(t, "s.svm", zero.String()))},
+		"hashed":  {Path: job.Location(put(t, "s.svm", one.String())), Spec: fitting.Spec{Hash: &job.Hash{Bits: 4}}},
+		"vw":      {Path: job.Location(put(t, "s.vw", vw.String()))},
+		"vw 5":    {Path: job.Location(put(t, "s.vw", vw.String())), Spec: fitting.Spec{Hash: &job.Hash{Bits: 5}}},
+		"idx":     {Path: job.Location(put(t, "s", idx)), Format: "idx", Labels: job.Location(put(t, "l", "\x00\x00\x08\x01\x00\x00\x00\x02\x07\x01"))},
+		"uci-bow": {Path: job.Location(put(t, "s.txt", "2\n5\n3\n1 1 2\n1 4 1\n2 2 3\n")), Format: "uci-bow", Labels: job.Location(put(t, "l", "1\n0\n")), Vocab: job.Location(put(t, "v", "a\nb\nc\nd\ne\n"))},
 	}
 }
 
@@ -61,7 +61,7 @@ func TestSparse(t *testing.T) {
 		m, rows := rowsOf(t, source)
 		for _, target := range []string{"x.arrow", "x.parquet"} {
 			result, path := convert(t, source, target, Options{})
-			got, gotRows := rowsOf(t, datashard.Source{Path: path})
+			got, gotRows := rowsOf(t, datashard.Source{Path: job.Location(path)})
 			if diff := diffRows(rows, gotRows); diff != "" || got.Columns != m.Columns || got.ZeroBased != m.ZeroBased || got.Rows != m.Rows {
 				t.Errorf("%s to %s: %d columns, from zero: %t; want %d, %t (-want +got)\n%s", name, target, got.Columns, got.ZeroBased, m.Columns, m.ZeroBased, diff)
 			}
@@ -86,7 +86,7 @@ func checkText(t *testing.T, name string, source datashard.Source, m *plan.Manif
 			continue
 		}
 		result, path := convert(t, source, target, Options{Amounts: true})
-		got, gotRows := rowsOf(t, datashard.Source{Path: path, Spec: spec})
+		got, gotRows := rowsOf(t, datashard.Source{Path: job.Location(path), Spec: spec})
 		if diff := diffRows(rows, gotRows); diff != "" {
 			t.Errorf("%s to %s: (-want +got)\n%s", name, target, diff)
 		}
@@ -115,7 +115,7 @@ func TestLabelsOfVW(t *testing.T) {
 		{"0 1:2\n0.5 2:1\n", "0 | 0:2\n0.5 | 1\n", false},
 		{"0 1:2\n", "0 | 0:2\n", false},
 	} {
-		result, got, err := run(t, datashard.Source{Path: put(t, "s.svm", c.text)}, "x.vw", Options{Amounts: c.amounts})
+		result, got, err := run(t, datashard.Source{Path: job.Location(put(t, "s.svm", c.text))}, "x.vw", Options{Amounts: c.amounts})
 		if err != nil || got != c.want || result.Signed != strings.Contains(c.want, "-1 | 0\n") {
 			t.Errorf("%q: %v, %+v, %q", c.text, err, result, got)
 		}
@@ -125,7 +125,7 @@ func TestLabelsOfVW(t *testing.T) {
 // checkDense compares the cells with the rows.
 func checkDense(t *testing.T, name, path string, m *plan.Manifest, rows *batch.CSR) {
 	t.Helper()
-	names, cells := cellsOf(t, datashard.Source{Path: path})
+	names, cells := cellsOf(t, datashard.Source{Path: job.Location(path)})
 	weighted := strings.HasPrefix(name, "vw")
 	first := 1
 	if weighted {
@@ -202,7 +202,7 @@ func people(t testing.TB) datashard.Source {
 		text += fmt.Sprintf("%d,%d,%s\n", i%2, 20+i, []string{"Bonn", "Ulm", "K\"\"oln"}[i%3])
 	}
 	text = strings.ReplaceAll(text, "K\"\"oln", "\"K\nöln\"") + "x,1,Ulm\n0,old,Ulm\n"
-	return datashard.Source{Path: put(t, "s.csv", text), Spec: fitting.Spec{
+	return datashard.Source{Path: job.Location(put(t, "s.csv", text)), Spec: fitting.Spec{
 		Label:    &job.Label{Column: "y", Map: map[string]float64{"0": 0, "1": 1}},
 		Features: []job.Feature{{Numeric: "age", Transform: []string{"standardize"}, Scale: 1}, {Category: "city", MinCount: 1}},
 		Quality:  &job.Quality{MaxBadRows: 2},
@@ -221,7 +221,7 @@ func TestFeatures(t *testing.T) {
 		if result.Rows != 60 || result.Left != 2 || result.Columns != m.Columns {
 			t.Errorf("%s: %+v", target, result)
 		}
-		got, gotRows := rowsOf(t, datashard.Source{Path: path})
+		got, gotRows := rowsOf(t, datashard.Source{Path: job.Location(path)})
 		want := &batch.CSR{Offsets: []uint32{0}}
 		for i := range rows.Rows() {
 			if !m.IsBad(int64(i)) {
@@ -240,11 +240,11 @@ func TestModel(t *testing.T) {
 	source := people(t)
 	m, _ := rowsOf(t, source)
 	fitted := &datashard.FittedInput{Transform: m.Transform, Columns: m.Columns}
-	other := datashard.Source{Path: put(t, "o.csv", "city,age,y\nUlm,80,1\nRom,20,0\n"), Fitted: fitted}
+	other := datashard.Source{Path: job.Location(put(t, "o.csv", "city,age,y\nUlm,80,1\nRom,20,0\n")), Fitted: fitted}
 	if result, got, err := run(t, other, "x.svm", Options{Features: true}); err != nil || !strings.HasPrefix(got, "1 1:") || !strings.Contains(got, " 4:1\n0 1:") || result.Rows != 2 {
 		t.Errorf("%+v, %v\n%s", result, err, got)
 	}
-	wide := datashard.Source{Path: put(t, "o.svm", "1 1:1 3:2\n0 2:1 4:1 9:1\n"), Fitted: &datashard.FittedInput{Columns: 3}}
+	wide := datashard.Source{Path: job.Location(put(t, "o.svm", "1 1:1 3:2\n0 2:1 4:1 9:1\n")), Fitted: &datashard.FittedInput{Columns: 3}}
 	if result, got, err := run(t, wide, "x.svm", Options{Features: true}); err != nil || got != "1 1:1 3:2\n0 2:1\n" || result.Unknown != 2 || result.Columns != 3 {
 		t.Errorf("%+v, %v\n%s", result, err, got)
 	}
@@ -254,7 +254,7 @@ func TestModel(t *testing.T) {
 func TestBags(t *testing.T) {
 	fitted := &datashard.FittedInput{Columns: 3, Bags: true, Words: []string{"one", "two", "three"}}
 	docs, words := put(t, "docword.txt", "1\n4\n3\n1 1 5\n1 2 6\n1 4 7\n"), put(t, "vocab.txt", "three\nnever\ntwo\none\n")
-	source := datashard.Source{Path: docs, Format: "uci-bow", Vocab: words, Fitted: fitted}
+	source := datashard.Source{Path: job.Location(docs), Format: "uci-bow", Vocab: job.Location(words), Fitted: fitted}
 	if _, got, err := run(t, source, "x.svm", Options{Features: true}); err != nil || got != "0 1:7 3:5\n" {
 		t.Errorf("%q, %v", got, err)
 	}
@@ -266,7 +266,7 @@ func TestBags(t *testing.T) {
 
 // TestExposure writes the factors of rows where the format has a place for them.
 func TestExposure(t *testing.T) {
-	source := datashard.Source{Path: put(t, "s.csv", "y,w,e,a\n1,2,0.5,3\n0,1,1,4\n"), Spec: fitting.Spec{
+	source := datashard.Source{Path: job.Location(put(t, "s.csv", "y,w,e,a\n1,2,0.5,3\n0,1,1,4\n")), Spec: fitting.Spec{
 		Label: &job.Label{Column: "y"}, Weight: &job.Column{Column: "w"}, Exposure: &job.Column{Column: "e"}, Features: []job.Feature{{Numeric: "a", Missing: "refuse", Scale: 1}}}}
 	for target, want := range map[string]string{
 		"x.jsonl": `{"label":1,"weight":2,"exposure":0.5,"c0":3}` + "\n" + `{"label":0,"weight":1,"exposure":1,"c0":4}` + "\n",

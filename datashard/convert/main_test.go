@@ -35,7 +35,7 @@ func put(t testing.TB, name, text string) string {
 func open(t testing.TB, s datashard.Source) *datashard.Scanner {
 	t.Helper()
 	if s.Format == "" {
-		s.Format = job.FormatOf(s.Path)
+		s.Format = job.FormatOf(s.Path.Full())
 	}
 	d, err := datashard.Open(context.Background(), s, datashard.Options{})
 	if err != nil {
@@ -70,7 +70,7 @@ func convert(t testing.TB, s datashard.Source, name string, o Options) (*Result,
 	t.Helper()
 	result, text, err := run(t, s, name, o)
 	if err != nil {
-		t.Fatalf("%s to %s: %v", filepath.Base(s.Path), name, err)
+		t.Fatalf("%s to %s: %v", filepath.Base(s.Path.Full()), name, err)
 	}
 	return result, put(t, name, text)
 }
@@ -81,7 +81,7 @@ func rowsOf(t testing.TB, s datashard.Source) (*plan.Manifest, *batch.CSR) {
 	d := open(t, s)
 	loader, err := d.Describe(context.Background())
 	if err != nil {
-		t.Fatalf("%s: %v", filepath.Base(s.Path), err)
+		t.Fatalf("%s: %v", filepath.Base(s.Path.Full()), err)
 	}
 	m := loader.Manifest()
 	all := &batch.CSR{Offsets: []uint32{0}}
@@ -139,7 +139,7 @@ func cellsOf(t testing.TB, s datashard.Source) (names []string, rows [][]string)
 	}
 	if err := loader.Cells(context.Background(), want, func(b *table.Batch, _ int64) error {
 		if len(b.Bad) > 0 {
-			t.Errorf("%s: row %d: %s", filepath.Base(s.Path), b.Bad[0].Row, b.Bad[0].Reason)
+			t.Errorf("%s: row %d: %s", filepath.Base(s.Path.Full()), b.Bad[0].Row, b.Bad[0].Reason)
 		}
 		for r := range b.Rows {
 			var row []string

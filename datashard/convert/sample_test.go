@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/datashard"
+	"parley/internal/job"
 )
 
 // TestSample reads files of pyarrow, pandas, Polars, DuckDB and Spark. Those of a folder must give
@@ -24,7 +25,7 @@ func TestSample(t *testing.T) {
 			t.Fatal(err)
 		}
 		header, _, _ := strings.Cut(string(want), "\n")
-		_, got, err := run(t, datashard.Source{Path: path, Select: strings.Split(header, ",")}, "cells.csv", Options{})
+		_, got, err := run(t, datashard.Source{Path: job.Location(path), Select: strings.Split(header, ",")}, "cells.csv", Options{})
 		if err != nil {
 			t.Error(err)
 		} else if got != string(want) {

@@ -47,7 +47,7 @@ func TargetOf(name string) (Target, error) {
 	text, ok := writable[t.Format]
 	switch {
 	case t.Format == "":
-		return t, param.Errorf(param.Invalid, "%s: cannot infer the format from the name: %s", job.Shown(name), suffixes)
+		return t, param.Errorf(param.Invalid, "%s: cannot infer the format from the name: %s", job.Location(name), suffixes)
 	case !ok:
 		return t, param.Errorf(param.Invalid, "%s: cannot write %s: %s", name, t.Format, suffixes)
 	case !text && t.suffix != "":

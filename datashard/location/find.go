@@ -105,10 +105,10 @@ func (r *resolver) resolve(ctx context.Context, path string) ([]File, error) {
 			"it to a file", path)
 	case err == nil:
 		return locationsOf("", []string{path})
-	case errors.Is(err, fs.ErrNotExist) && strings.ContainsAny(path, "*?[") && job.Shown(path) == path:
+	case errors.Is(err, fs.ErrNotExist) && strings.ContainsAny(path, "*?[") && !job.Location(path).HasSecrets():
 		return r.matches(path)
 	}
-	return nil, rawfile.OpenError(job.Shown(path), err)
+	return nil, rawfile.OpenError(job.Location(path).String(), err)
 }
 
 // objects lists a URL.

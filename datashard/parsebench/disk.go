@@ -75,7 +75,7 @@ func scanSpeed(ctx context.Context, dir string) (Bandwidth, error) {
 	if err := cmp.Or(err, file.Close()); err != nil {
 		return Bandwidth{}, err
 	}
-	d, err := datashard.Open(ctx, datashard.Source{Path: path, Spec: fitting.Spec{Hash: &job.Hash{Bits: 22}}}, datashard.Options{})
+	d, err := datashard.Open(ctx, datashard.Source{Path: job.Location(path), Spec: fitting.Spec{Hash: &job.Hash{Bits: 22}}}, datashard.Options{})
 	if err != nil {
 		return Bandwidth{}, err
 	}

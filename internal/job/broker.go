@@ -8,9 +8,6 @@ var brokers = []string{"kafka://", "kinesis://"}
 // messageFormats are the formats in which a message can be a row.
 var messageFormats = []string{"jsonl", "csv", "tsv", "libsvm", "vw", "text", "avro"}
 
-// IsBroker reports whether a path is the URL of a Kafka topic or a Kinesis stream.
-func IsBroker(path string) bool { return slices.Contains(brokers, scheme.FindString(path)) }
-
 // RowFormat returns the format in which the rows are parsed. Avro messages are converted to jsonl.
 func (s *Source) RowFormat() string {
 	if s.Format == "avro" {
@@ -24,7 +21,7 @@ func (c sourceChecker) broker() {
 	path, s := c.path, c.source
 	switch {
 	case c.isBad(join(path, "format")):
-	case !IsBroker(s.Path):
+	case !s.Path.IsBroker():
 		if s.Format == "avro" {
 			c.fault(join(path, "format"), "avro is only for messages of Kafka and Kinesis; convert Avro files to Parquet or jsonl, for example with Spark")
 		}

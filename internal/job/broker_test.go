@@ -23,7 +23,7 @@ func TestBrokerSources(t *testing.T) {
 		"kafka://u:p@a:1,b:2/t?registry=http://r": "kafka://***@a:1,b:2/t?***",
 		"kafka://u:1/p@a/t":                       "kafka://***",
 	} {
-		if got := Shown(path); got != want {
+		if got := Location(path).String(); got != want {
 			t.Errorf("%s is shown as %s", path, got)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
-	"strings"
 
 	"parley/internal/rows/table"
 )
@@ -54,16 +53,10 @@ var (
 // Stores returns the URL schemes of databases.
 func Stores() []string { return stores }
 
-// IsStore reports whether a path is the URL of a database.
-func IsStore(path string) bool { return slices.Contains(stores, scheme.FindString(path)) }
-
-// Command returns the command of a path exec:COMMAND, whose standard output is the data.
-func Command(path string) (command string, is bool) { return strings.CutPrefix(path, "exec:") }
-
 // isStaged reports whether rows are written to files before they are read.
-func isStaged(path string) bool {
-	_, is := Command(path)
-	return is || IsStore(path)
+func isStaged(l Location) bool {
+	_, is := l.Command()
+	return is || l.IsStore()
 }
 
 // sourceChecker checks the keys of one source that depend on its kind: a catalog, a database or a message broker.
@@ -77,7 +70,7 @@ func (c *checker) source(path string, s *Source) {
 	v := reflect.ValueOf(s).Elem()
 	for _, key := range []string{"path", "labels", "vocab"} {
 		text := fieldOf(v, key).String()
-		if found := scheme.FindString(text); found != "" && !slices.Contains(schemes, found) && !(key == "path" && (IsStore(text) || IsBroker(text))) {
+		if found := scheme.FindString(text); found != "" && !slices.Contains(schemes, found) && !(key == "path" && (Location(text).IsStore() || Location(text).IsBroker())) {
 			c.fault(join(path, key), "URLs of %s are not supported; use %s, or a file or directory", found, orList(schemes))
 		}
 	}
@@ -108,7 +101,7 @@ func (c *checker) lastPartitions(j *Job) {
 		case isStaged(s.Path):
 			c.fault(key, "is only for partitioned files and tables, not for databases and commands; "+
 				"select the rows with where")
-		case IsBroker(s.Path) || i == 0 && j.IsStream():
+		case s.Path.IsBroker() || i == 0 && j.IsStream():
 			c.fault(key, "cannot be used with a stream, which reads all rows as they appear; "+
 				"remove it, or remove run.until")
 		}
@@ -118,8 +111,8 @@ func (c *checker) lastPartitions(j *Job) {
 // catalog checks the keys of a table in an Iceberg catalog.
 func (c sourceChecker) catalog() {
 	path, s := c.path, c.source
-	if found := scheme.FindString(s.Catalog); found != "https://" && found != "http://" {
-		c.fault(join(path, "catalog"), "must be the URL of a catalog, such as https://catalog.example, not %s", printable(s.Catalog))
+	if found := scheme.FindString(s.Catalog.Full()); found != "https://" && found != "http://" {
+		c.fault(join(path, "catalog"), "must be the URL of a catalog, such as https://catalog.example, not %s", printable(s.Catalog.String()))
 	}
 	if s.Path != "" {
 		c.fault(join(path, "path"), "cannot be used together with %s, which provides the table's location; keep one of them", join(path, "catalog"))
@@ -141,7 +134,7 @@ func (c sourceChecker) store() {
 		c.fault(join(path, "path"), "is required; add it")
 	}
 	v := reflect.ValueOf(s).Elem()
-	if !IsStore(s.Path) {
+	if !s.Path.IsStore() {
 		for _, key := range []string{"table", "query", "order"} {
 			if !fieldOf(v, key).IsZero() {
 				c.idle(join(path, key), "does nothing for files, only for databases such as postgres://; remove it")

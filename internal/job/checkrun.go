@@ -75,7 +75,7 @@ var hexSHA256 = regexp.MustCompile(`^[0-9a-f]{64}$`)
 // init checks the warm start.
 func (c *checker) init(j *Job) {
 	m := &j.Model
-	c.outputPath("model.init", m.Init)
+	c.outputPath("model.init", m.Init.Full())
 	if m.InitSHA256 != "" && (m.Init == "" || !hexSHA256.MatchString(m.InitSHA256)) {
 		c.fault("model.init_sha256", "must be the SHA-256 of model.init, not %q", shorten(m.InitSHA256))
 	}
@@ -197,7 +197,9 @@ func (c *checker) admission(j *Job) {
 // outputPath checks a value that must be a directory or an s3:// URL.
 func (c *checker) outputPath(path, text string) {
 	if scheme.MatchString(text) && !strings.HasPrefix(text, outputScheme) {
-		c.fault(path, "must be a directory or an s3:// URL, not %q", shorten(Shown(text)))
+		c.fault(path, "must be a directory or an s3:// URL, not %q", shorten(shown(text)))
+	} else if path == outputKey && Location(text).HasSecrets() {
+		c.fault(path, "must have no user, password or signature: remove them, and set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	}
 }
 

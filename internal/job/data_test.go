@@ -93,7 +93,7 @@ func TestDefaultsOfData(t *testing.T) {
 	text := func(field ...string) *Text {
 		return &Text{Field: field, Analyzer: "word", MinDF: 1, MaxDF: 1, Stop: StopWords{Language: "none"}, Lowercase: true, NGrams: []int{1, 1}, Weight: "tfidf", IDF: "smooth"}
 	}
-	source := func(path, format string) Source { return Source{Path: path, Format: format} }
+	source := func(path, format string) Source { return Source{Path: Location(path), Format: format} }
 	for _, c := range []struct {
 		data string
 		want Data
@@ -173,7 +173,7 @@ output: o
 		t.Fatal(err)
 	}
 	want := []Source{
-		{Path: "s3://b/docword.txt", Format: "uci-bow", Labels: filepath.Join(dir, "l.txt"), Vocab: "https://h/v.txt"},
+		{Path: "s3://b/docword.txt", Format: "uci-bow", Labels: Location(filepath.Join(dir, "l.txt")), Vocab: "https://h/v.txt"},
 		{Path: "http://h/docword.txt?a=../b", Format: "uci-bow", Labels: "/l.txt"},
 	}
 	if diff := cmp.Diff(want, []Source{j.Data.Train, *j.Data.Test}); diff != "" {

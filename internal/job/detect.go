@@ -38,12 +38,12 @@ func (d *decoder) formatOf(j *Job, s *Source) string {
 	if s.Catalog != "" {
 		return "parquet"
 	}
-	return FormatAt(d.resolve(s.Path), partitionsOf(j, s))
+	return FormatAt(d.resolve(s.Path.Full()), partitionsOf(j, s))
 }
 
 // holdsDocuments is HoldsDocumentsWith for a dataset of the job file.
 func (d *decoder) holdsDocuments(j *Job, s *Source, column string) bool {
-	return HoldsDocumentsWith(d.resolve(s.Path), partitionsOf(j, s), column)
+	return HoldsDocumentsWith(d.resolve(s.Path.Full()), partitionsOf(j, s), column)
 }
 
 // guess is GuessAt for a dataset of the job file. For a URL it falls back on the detector that Load was given. If the
@@ -52,7 +52,7 @@ func (d *decoder) guess(j *Job, s *Source) (format string) {
 	if s.Catalog != "" {
 		return "parquet"
 	}
-	path, selected := d.resolve(s.Path), partitionsOf(j, s)
+	path, selected := d.resolve(s.Path.Full()), partitionsOf(j, s)
 	if format = GuessAt(path, selected); format != "" || path == "" {
 		return format
 	}

@@ -25,8 +25,8 @@ type pathSetting struct {
 
 // pathSettings returns all file paths and URLs of the job.
 func (j *Job) pathSettings() []pathSetting {
-	all := append([]pathSetting{{outputKey, &j.Output}, {"model.init", &j.Model.Init},
-		{"model.start_from", &j.Model.StartFrom}, {checkpointsKey, &j.Run.Checkpoint.To}, {stageKey, &j.Data.Stage}},
+	all := append([]pathSetting{{outputKey, &j.Output}, {"model.init", (*string)(&j.Model.Init)},
+		{"model.start_from", (*string)(&j.Model.StartFrom)}, {checkpointsKey, &j.Run.Checkpoint.To}, {stageKey, &j.Data.Stage}},
 		j.Data.Train.pathSettings("data.train")...)
 	if j.Data.Test != nil {
 		all = append(all, j.Data.Test.pathSettings("data.test")...)
@@ -35,12 +35,12 @@ func (j *Job) pathSettings() []pathSetting {
 }
 
 func (s *Source) pathSettings(at string) []pathSetting {
-	return []pathSetting{{at + ".path", &s.Path}, {at + ".labels", &s.Labels}, {at + ".vocab", &s.Vocab}}
+	return []pathSetting{{at + ".path", (*string)(&s.Path)}, {at + ".labels", (*string)(&s.Labels)}, {at + ".vocab", (*string)(&s.Vocab)}}
 }
 
 // isURLOrEmpty reports whether the value needs no base directory: it is a URL, a command, or not set.
 func (p pathSetting) isURLOrEmpty() bool {
-	_, command := Command(*p.path)
+	_, command := Location(*p.path).Command()
 	return *p.path == "" || command || scheme.MatchString(*p.path)
 }
 

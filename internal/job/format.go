@@ -49,7 +49,7 @@ func (s *Source) MatchedVocab() string {
 	if !HasVocabFile(s.Format) {
 		return ""
 	}
-	return s.Vocab
+	return s.Vocab.Full()
 }
 
 // formatOfSuffix maps file extensions to formats. Others, such as .txt and .dat, are ambiguous.
@@ -100,10 +100,10 @@ func GuessAt(path string, selected *partition.Selector) string {
 }
 
 func formatAt(path string, selected *partition.Selector, formatOf func(head []byte) string) string {
-	if table, _ := datafile.MetadataFile(path); table != "" || IsStore(path) {
+	if table, _ := datafile.MetadataFile(path); table != "" || Location(path).IsStore() {
 		return "parquet" // the format of a table's files, and of staged rows
 	}
-	if _, is := Command(path); is {
+	if _, is := Location(path).Command(); is {
 		return "csv" // most commands can write it
 	}
 	if scheme.MatchString(path) {

@@ -125,7 +125,7 @@ func TestLoad(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := []string{j.Name, j.Data.Train.Path, j.Data.Test.Path, j.Output}
+	got := []string{j.Name, j.Data.Train.Path.Full(), j.Data.Test.Path.Full(), j.Output}
 	want := []string{"my-run", filepath.Join(dir, "*.svm"), "/data/b.svm", filepath.Join(filepath.Dir(dir), "out")}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("-want +got\n%s", diff)

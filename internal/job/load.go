@@ -93,7 +93,7 @@ func parse(file, name string, text []byte, overrides []string, ownFiles bool, de
 	if c.unseen != nil && len(c.faults) > 0 {
 		if !ownFiles {
 			c.unseen = fmt.Errorf("%s: no data is found there, so its format is unknown: correct the path or where",
-				Shown(j.Data.Train.Path))
+				j.Data.Train.Path)
 		}
 		_, asTable := parseAndCheck(file, name, text, append(slices.Clip(overrides), "data.train.format=csv"), detect)
 		c.blameUnseenData(asTable)

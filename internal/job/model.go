@@ -40,11 +40,11 @@ type Model struct {
 	// that is chosen from the data applies to standardized ones.
 	RawPenalty   bool   `json:"raw_penalty,omitempty" jsonschema:"-"`
 	PenalizeBias bool   `json:"penalize_bias" jsonschema:"default=false" jsonschema_description:"Whether the bias (intercept) is regularized too."`
-	Init         string `json:"init,omitempty" affects:"placement" jsonschema:"minLength=1" jsonschema_description:"Warm start: directory or s3:// URL of an earlier model, relative to the job file. The job adds its rows to what that model has learned."`
+	Init         Location `json:"init,omitempty" affects:"placement" jsonschema:"minLength=1" jsonschema_description:"Warm start: directory or s3:// URL of an earlier model, relative to the job file. The job adds its rows to what that model has learned."`
 	// InitSHA256 is the hash of the parameters of Init, which determine the result. The submitting command sets it.
 	InitSHA256 string `json:"init_sha256,omitempty" jsonschema:"-"`
 	// StartFrom is only a path. Job.StartingPoint has what was found there.
-	StartFrom string `json:"start_from,omitempty" jsonschema:"minLength=1" jsonschema_description:"Shortcut for retraining: directory or s3:// URL of an earlier model, usually the job's own output, whose searched settings and parameters the job starts from."`
+	StartFrom Location `json:"start_from,omitempty" jsonschema:"minLength=1" jsonschema_description:"Shortcut for retraining: directory or s3:// URL of an earlier model, usually the job's own output, whose searched settings and parameters the job starts from."`
 }
 
 // options returns the options struct of the model's kind, or nil. It implements any of the interfaces below.

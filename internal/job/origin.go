@@ -30,7 +30,7 @@ func (o Origin) Public() string {
 	if err != nil {
 		return ""
 	}
-	return plainYAML(root, Shown)
+	return plainYAML(root, shown)
 }
 
 // plainYAML formats a tree with one key on each line, and without comments. It applies show to each scalar.

@@ -112,8 +112,8 @@ func (j *Job) Identity() string {
 	for _, s := range []*Source{&same.Data.Train, same.Data.Test} { // Public has copied the test source
 		if s != nil {
 			s.Path = ""
-			s.Labels = relativeToOutput(j.Output, s.Labels)
-			s.Vocab = relativeToOutput(j.Output, s.Vocab)
+			s.Labels = Location(relativeToOutput(j.Output, s.Labels.Full()))
+			s.Vocab = Location(relativeToOutput(j.Output, s.Vocab.Full()))
 		}
 	}
 	if same.Model.StartFrom != "" {
@@ -121,7 +121,7 @@ func (j *Job) Identity() string {
 	}
 	// The earlier model counts by its path, and not by its hash. If it is the job's own output, the hash changes with each
 	// publication, and a repeated command would learn the same rows twice.
-	same.Model.Init = relativeToOutput(j.Output, j.Public().Model.Init)
+	same.Model.Init = Location(relativeToOutput(j.Output, j.Public().Model.Init.Full()))
 	same.Model.InitSHA256 = ""
 	same.Model.CustomOptions = same.Model.withArchiveNames()
 	return fmt.Sprintf("%x", sha256.Sum256(same.Canonical()))

@@ -132,7 +132,7 @@ func TestLoadMovesPlaces(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if diff := cmp.Diff(c.want, []string{j.Model.Init, j.Run.Checkpoint.To}); diff != "" {
+		if diff := cmp.Diff(c.want, []string{j.Model.Init.Full(), j.Run.Checkpoint.To}); diff != "" {
 			t.Errorf("%q: -want +got\n%s", c.overrides, diff)
 		}
 	}

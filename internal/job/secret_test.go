@@ -33,7 +33,7 @@ func TestShown(t *testing.T) {
 		"exec:PGPASSWORD=secret psql":          "exec:***",
 		"exec:PGPASSWORD='secret secret' psql": "exec:***",
 	} {
-		if got := Shown(path); got != want || Shown(got) != got || strings.Contains(got, "secret") {
+		if got := Location(path).String(); got != want || Location(got).String() != got || strings.Contains(got, "secret") {
 			t.Errorf("%s: got %s, want %s", path, got, want)
 		}
 	}

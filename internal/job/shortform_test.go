@@ -77,7 +77,7 @@ func TestHome(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if diff := cmp.Diff(c.want, []string{j.Data.Train.Path, j.Data.Test.Path, j.Output, j.Run.Checkpoint.To}); diff != "" {
+		if diff := cmp.Diff(c.want, []string{j.Data.Train.Path.Full(), j.Data.Test.Path.Full(), j.Output, j.Run.Checkpoint.To}); diff != "" {
 			t.Errorf("%q (-want +got)\n%s", c.overrides, diff)
 		}
 	}

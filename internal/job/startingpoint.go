@@ -108,7 +108,7 @@ func (j *Job) AlignsVectors() bool {
 // startFrom checks model.start_from.
 func (c *checker) startFrom(j *Job) {
 	const key = "model.start_from"
-	c.outputPath(key, j.Model.StartFrom)
+	c.outputPath(key, j.Model.StartFrom.Full())
 	switch {
 	case j.Model.StartFrom == "":
 	case j.Model.Init != "":

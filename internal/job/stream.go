@@ -44,7 +44,7 @@ func (d *decoder) defaultStream(j *Job) {
 // emptyStreamFormat returns the format of a stream that has no files to detect it from: that of the test data, or "".
 func (d *decoder) emptyStreamFormat(j *Job) string {
 	data := &j.Data
-	if !j.IsStream() || IsBroker(data.Train.Path) {
+	if !j.IsStream() || data.Train.Path.IsBroker() {
 		return ""
 	}
 	format := ""
@@ -99,7 +99,7 @@ func (c *checker) stream(j *Job) {
 		c.idle("data.test.on_gap", "is only for data.train; remove it")
 	}
 	if !j.IsStream() {
-		if IsBroker(j.Data.Train.Path) && !c.isBad("run.until") {
+		if j.Data.Train.Path.IsBroker() && !c.isBad("run.until") {
 			c.fault("run.until", "is required for a Kafka topic or a Kinesis stream; set it to forever or now")
 		}
 		if j.Data.Train.OnGap != "" && !c.isBad("run.until") {
@@ -157,7 +157,7 @@ func (c *checker) streamTraining(j *Job) {
 // brokers and directories may move.
 func (j *Job) StreamSettings() map[string]string {
 	d, m, o, r, s := j.Data, j.Model, j.Optimizer, j.Run, j.Data.Train
-	name, _, _ := strings.Cut(s.Path, "?")
+	name, _, _ := strings.Cut(s.Path.Full(), "?")
 	d.Train, d.Test, d.Quality = Source{}, nil, nil
 	d.Cache, d.Stage = "", ""
 	d.ResolvedData = ResolvedData{}
@@ -172,7 +172,7 @@ func (j *Job) StreamSettings() map[string]string {
 	}
 	for section, values := range map[string]any{
 		"data": d, "model": m, "optimizer": o,
-		"data.train": Source{Path: path.Base(name), Format: s.Format, Columns: s.Columns, Select: s.Select, Where: s.Where},
+		"data.train": Source{Path: Location(path.Base(name)), Format: s.Format, Columns: s.Columns, Select: s.Select, Where: s.Where},
 		"run":        Run{Batch: r.Batch, Workers: r.Workers, Ranges: r.Ranges, Seed: r.Seed, Wire: r.Wire},
 	} {
 		var keys map[string]json.RawMessage

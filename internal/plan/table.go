@@ -105,14 +105,14 @@ func (t *TableVersion) Pin(s job.Source) job.Source {
 		return s
 	}
 	if t.Staged != "" {
-		s.Path, s.Format, s.Table, s.Query, s.Order = t.Staged, t.Format, "", "", ""
+		s.Path, s.Format, s.Table, s.Query, s.Order = job.Location(t.Staged), t.Format, "", "", ""
 		if t.Kind != "command" { // a database has applied the filter already
 			s.Where = ""
 		}
 		return s
 	}
 	if s.Catalog != "" {
-		s.Path, s.Catalog, s.Table = t.Records, "", ""
+		s.Path, s.Catalog, s.Table = job.Location(t.Records), "", ""
 		return s
 	}
 	if _, snapshot := s.Version.Number(); t.Kind != "Iceberg" || snapshot || s.AsOf != "" {
@@ -121,8 +121,8 @@ func (t *TableVersion) Pin(s job.Source) job.Source {
 	}
 	// Pin the Iceberg metadata file instead of the snapshot id. It records the current column names and types, which
 	// may differ from the snapshot's, and which snapshot each branch and tag pointed to.
-	if !strings.HasSuffix(s.Path, t.Records) {
-		s.Path = strings.TrimRight(s.Path, "/") + "/" + t.Records
+	if !strings.HasSuffix(s.Path.Full(), t.Records) {
+		s.Path = job.Location(strings.TrimRight(s.Path.Full(), "/") + "/" + t.Records)
 	}
 	return s
 }

@@ -15,7 +15,7 @@ func TestStandardInputIsCopiedAndKeepsItsName(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if text, err := os.ReadFile(in.Path); string(text) != rows {
+	if text, err := os.ReadFile(in.Path.Full()); string(text) != rows {
 		t.Errorf("the copy has %q: %v", text, err)
 	}
 	err = in.Explain(exit.Usagef("%s:2: a bad row", in.Path))

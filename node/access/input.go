@@ -24,7 +24,7 @@ import (
 // StoreRequest selects the rows to read from a database, or names the Iceberg catalog of a table.
 type StoreRequest struct {
 	store.Request
-	Catalog string
+	Catalog job.Location
 }
 
 // StdinName is how messages name rows that come from standard input.
@@ -33,15 +33,15 @@ const StdinName = "standard input"
 // Input is a dataset named on the command line. Data that can be read only once, such as standard input or a pipe,
 // is spooled to a temporary file, because the readers need to seek.
 type Input struct {
-	Name string // for messages; empty if that is the path
-	Dir  string // temporary directory of the spooled copy; empty without one
-	Path string // to read
+	Name string       // for messages; empty if that is the path
+	Dir  string       // temporary directory of the spooled copy; empty without one
+	Path job.Location // to read
 	warn func(string)
 }
 
 // OpenInput spools data that can be read only once, and the database rows that r selects. Other paths are used as
 // they are. On return, r.Where is the filter that still has to be applied.
-func (s *Storage) OpenInput(ctx context.Context, path string, stdin io.Reader, r *StoreRequest) (*Input, error) {
+func (s *Storage) OpenInput(ctx context.Context, path job.Location, stdin io.Reader, r *StoreRequest) (*Input, error) {
 	in := &Input{Path: path, warn: s.Warn}
 	if err := in.open(ctx, stdin, r); err != nil {
 		in.Close()
@@ -55,34 +55,36 @@ func (in *Input) open(ctx context.Context, stdin io.Reader, r *StoreRequest) (er
 	if r.Catalog != "" {
 		return in.locate(ctx, r)
 	}
-	if job.IsStore(path) {
+	if path.IsStore() {
 		where := r.Request
 		r.Where = ""
 		return in.fetch(ctx, where)
 	}
-	if command, is := job.Command(path); is {
+	if command, is := path.Command(); is {
 		return in.run(ctx, command)
 	}
 	if r.Table+r.Query+r.Order != "" {
-		return exit.Usagef("%s: --table, --query and --order apply only to databases such as postgres://", job.Shown(path))
+		return exit.Usagef("%s: --table, --query and --order apply only to databases such as postgres://", path)
 	}
 	from := stdin
 	if path == "-" {
 		in.Name = StdinName
 	} else {
-		info, err := os.Stat(path)
+		info, err := os.Stat(path.Full())
 		if err != nil || info.Mode().IsRegular() || info.IsDir() {
 			return nil // the reader reports any error
 		}
-		f, err := os.Open(path)
+		f, err := os.Open(path.Full())
 		if err != nil {
 			return nil
 		}
 		defer f.Close() // read only
-		in.Name, from = path, f
+		in.Name, from = path.String(), f
 	}
 	if in.Dir, err = tempdir.Make("", "parley-input-"); err == nil {
-		in.Path, err = copyWithin(ctx, filepath.Join(in.Dir, filepath.Base(in.Name)), from)
+		var copied string
+		copied, err = copyWithin(ctx, filepath.Join(in.Dir, filepath.Base(in.Name)), from)
+		in.Path = job.Location(copied)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", in.Name, err)
@@ -96,8 +98,8 @@ func (in *Input) locate(ctx context.Context, r *StoreRequest) error {
 		return exit.Usagef("--catalog: the path is the table name, such as shop.orders: omit --table, " +
 			"--query and --order")
 	}
-	found, err := stage.Locate(ctx, job.Source{Catalog: r.Catalog, Table: in.Path})
-	in.Name, in.Path = in.Path, found.Records
+	found, err := stage.Locate(ctx, job.Source{Catalog: r.Catalog, Table: in.Path.Full()})
+	in.Name, in.Path = in.Path.String(), job.Location(found.Records)
 	return err
 }
 
@@ -107,8 +109,8 @@ func (in *Input) fetch(ctx context.Context, r store.Request) (err error) {
 		return err
 	}
 	r.URL, r.Parts = in.Path, runtime.NumCPU()
-	in.Path = filepath.Join(in.Dir, "rows")
-	f, err := stage.NewOutputDir(in.Path, false, 0o600)
+	in.Path = job.Location(filepath.Join(in.Dir, "rows"))
+	f, err := stage.NewOutputDir(in.Path.Full(), false, 0o600)
 	if err != nil {
 		return err
 	}
@@ -131,8 +133,9 @@ func (in *Input) run(ctx context.Context, command string) (err error) {
 	if in.Dir, err = tempdir.Make("", "parley-input-"); err != nil {
 		return err
 	}
-	in.Name = job.Shown(in.Path)
-	in.Path, err = stage.Area{Dir: in.Dir, Limit: math.MaxInt64}.Run(ctx, command)
+	in.Name = in.Path.String()
+	file, err := stage.Area{Dir: in.Dir, Limit: math.MaxInt64}.Run(ctx, command)
+	in.Path = job.Location(file)
 	return err
 }
 
@@ -187,5 +190,5 @@ func (in *Input) Explain(err error) error {
 	if err == nil || in.Name == "" {
 		return err
 	}
-	return exit.Reword(err, in.Path, in.Name)
+	return exit.Reword(err, in.Path.Full(), in.Name)
 }

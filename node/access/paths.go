@@ -34,9 +34,9 @@ func ShortPath(path string) string {
 }
 
 // SharedPath returns a path as other nodes need it: absolute, unless it is empty or a URL.
-func SharedPath(path string) string {
-	if whole, err := filepath.Abs(path); err == nil && path != "" && !strings.Contains(path, "://") {
-		return whole
+func SharedPath[P ~string](path P) P {
+	if whole, err := filepath.Abs(string(path)); err == nil && path != "" && !job.Location(path).IsURL() {
+		return P(whole)
 	}
 	return path
 }
@@ -44,7 +44,7 @@ func SharedPath(path string) string {
 // CheckNotInput rejects an output file that is one of the inputs, or one of the files that they stand for.
 func CheckNotInput(flag, out string, inputs ...string) error {
 	if slices.ContainsFunc(inputs, func(input string) bool { return IsPartOf(out, input) }) {
-		return fmt.Errorf("%s %s is the input, which would be lost: choose another file", flag, job.Shown(out))
+		return fmt.Errorf("%s %s is the input, which would be lost: choose another file", flag, job.Location(out))
 	}
 	return nil
 }

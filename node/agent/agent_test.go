@@ -490,7 +490,7 @@ func TestLibrary(t *testing.T) {
 	opened := 0
 	open := func() (*datashard.Scanner, error) {
 		opened++
-		return datashard.Open(context.Background(), datashard.Source{Path: path, Format: "libsvm"}, datashard.Options{})
+		return datashard.Open(context.Background(), datashard.Source{Path: job.Location(path), Format: "libsvm"}, datashard.Options{})
 	}
 	broke := errors.New("disk")
 	if _, err := l.acquire("x", func() (*datashard.Scanner, error) { return nil, broke }); !errors.Is(err, broke) || len(l.mu.entries) != 0 {

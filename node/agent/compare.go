@@ -145,7 +145,7 @@ func (w *jobRunner) openCurrent(ctx context.Context, j *job.Job) (model *predict
 	if err != nil {
 		return nil, nil, err
 	}
-	stored, err := warmstart.OpenPinned(dir, path, current.ModelSHA256)
+	stored, err := warmstart.OpenPinned(dir, job.Location(path), current.ModelSHA256)
 	if err == nil {
 		model, err = predict.NewScorer(stored)
 	}

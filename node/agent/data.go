@@ -139,8 +139,8 @@ func (w *jobData) openDataset(set string, source job.Source, j *job.Job, found *
 		if table != nil {
 			*found, source = table, table.Pin(source)
 		}
-		if stage.Wrote(data.Stage, source.Path) { // by this node or another one
-			options.Permit = options.Permit.Also(source.Path)
+		if stage.Wrote(data.Stage, source.Path.Full()) { // by this node or another one
+			options.Permit = options.Permit.Also(source.Path.Full())
 			w.staged.Store(source.Path, data.Stage)
 		}
 		if j.Task != nil {
@@ -175,17 +175,17 @@ func readsInOrder(j *job.Job) bool {
 // resolveTable returns what a store or a catalog has for a dataset, nil for other data.
 func (w *jobData) resolveTable(s job.Source, stageDir string) (*plan.TableVersion, error) {
 	permit := w.agent.config.Permit
-	_, command := job.Command(s.Path)
+	_, command := s.Path.Command()
 	switch {
 	case s.Catalog != "":
-		if err := permit.Read(s.Catalog); err != nil {
+		if err := permit.Read(s.Catalog.Full()); err != nil {
 			return nil, fmt.Errorf("catalog: %w", err)
 		}
 		return stage.Locate(w.ctx, s)
-	case !command && !job.IsStore(s.Path):
+	case !command && !s.Path.IsStore():
 		return nil, nil
 	case !command:
-		if err := permit.Read(s.Path); err != nil {
+		if err := permit.Read(s.Path.Full()); err != nil {
 			return nil, err
 		}
 	}
@@ -215,7 +215,7 @@ func (w *jobData) releaseStaged() {
 // stage writes the rows of a store or a command to files.
 func (w *jobData) stage(s job.Source, dir string) (*plan.TableVersion, error) {
 	place := w.stagingArea(dir)
-	if command, is := job.Command(s.Path); is {
+	if command, is := s.Path.Command(); is {
 		if !w.agent.config.Exec {
 			return nil, param.Errorf(param.Invalid, "exec: this node does not allow jobs to run commands: start its agent with --allow-exec, or train without --cluster")
 		}

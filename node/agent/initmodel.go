@@ -27,14 +27,14 @@ func (w *jobRanges) applyWarmStart(m *parleyv1.Create, ranges []*ps.Range) error
 	if h, ok := method.HooksOf(j).(selfStarter); ok && h.StartsItself(j) {
 		return nil
 	}
-	dir, end, err := w.agent.model(w.ctx, j.Model.Init, j.Uploads.Inputs["model.init"])
+	dir, end, err := w.agent.model(w.ctx, j.Model.Init.Full(), j.Uploads.Inputs["model.init"])
 	if err != nil {
 		return fmt.Errorf("model.init: %w", err)
 	}
 	defer end()
 	b, err := openWarmStart(dir, j, m)
-	if err != nil && dir != j.Model.Init { // dir is a temporary copy, so name the original
-		err = fmt.Errorf("copy of %s: %w", job.Shown(j.Model.Init), err)
+	if err != nil && dir != j.Model.Init.Full() { // dir is a temporary copy, so name the original
+		err = fmt.Errorf("copy of %s: %w", j.Model.Init, err)
 	}
 	if err != nil {
 		return fmt.Errorf("model.init: %w", err)

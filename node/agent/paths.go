@@ -18,7 +18,7 @@ func (w *jobData) checkPaths(j *job.Job, s job.Source) (err error) {
 	if j.Task != nil && j.Output != "" {
 		_, _, err = w.scoringOutput(j)
 	}
-	paths := slices.DeleteFunc([]string{s.Path, s.Labels, s.Vocab}, j.Uploads.Has)
+	paths := slices.DeleteFunc([]string{s.Path.Full(), s.Labels.Full(), s.Vocab.Full()}, j.Uploads.Has)
 	return cmp.Or(w.agent.checkVisible(w.agent.config.Permit, paths...), err)
 }
 
@@ -26,7 +26,7 @@ func (w *jobData) checkPaths(j *job.Job, s job.Source) (err error) {
 func (w *jobData) openUploads(j *job.Job, set string, s *job.Source) (all []*objectstore.Uploaded, err error) {
 	inputs, at := j.Uploads.Inputs, "data."+set
 	s.Format = cmp.Or(inputs[at+".path"].Format, s.Format)
-	s.Vocab = cmp.Or(inputs[at+".vocab"].Path, s.Vocab)
+	s.Vocab = cmp.Or(job.Location(inputs[at+".vocab"].Path), s.Vocab)
 	// The labels of the training data also name the classes of the test data.
 	for _, key := range slices.Compact([]string{at + ".path", at + ".vocab", at + ".labels", "data.train.labels"}) {
 		if u, ok := inputs[key]; ok {

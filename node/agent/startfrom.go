@@ -19,7 +19,7 @@ const startFromKey = "model.start_from"
 
 // startDir returns a local copy of the model at model.start_from, as Agent.model does.
 func (w *jobScope) startDir(j *job.Job) (dir string, end func(), err error) {
-	return w.agent.model(w.ctx, j.Model.StartFrom, j.Uploads.Inputs[startFromKey])
+	return w.agent.model(w.ctx, j.Model.StartFrom.Full(), j.Uploads.Inputs[startFromKey])
 }
 
 // startFromEarlier sets new ranges to the parameters of the model at model.start_from. Those that it lacks stay as they

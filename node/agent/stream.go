@@ -86,8 +86,8 @@ func (w *jobRunner) openTest(j *job.Job, f *feed.Feed) error {
 	if table != nil {
 		source = table.Pin(source)
 	}
-	if stage.Wrote(j.Data.Stage, source.Path) {
-		options.Permit = options.Permit.Also(source.Path)
+	if stage.Wrote(j.Data.Stage, source.Path.Full()) {
+		options.Permit = options.Permit.Also(source.Path.Full())
 	}
 	w.stream.test, err = f.Test(w.ctx, source, options)
 	return err

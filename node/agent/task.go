@@ -54,7 +54,7 @@ func (w *jobData) taskSource(j *job.Job, test bool, from job.Source) (s datashar
 		m, want, key = &w.task.models[1], j.Task.Models[1], "data.test.model"
 	}
 	if m.Model == nil {
-		if err := w.openModel(m, want.Path, j.Uploads.Inputs[key]); err != nil {
+		if err := w.openModel(m, want.Path.Full(), j.Uploads.Inputs[key]); err != nil {
 			return s, fmt.Errorf("model: %w", err)
 		}
 	}

@@ -153,7 +153,7 @@ func (p *jobView) Applies() (paths []string) {
 	var spec struct{ Task job.Task }
 	json.Unmarshal(p.Job.Spec, &spec) // without it the page names none
 	for _, m := range spec.Task.Models {
-		paths = append(paths, job.Shown(m.Path))
+		paths = append(paths, m.Path.String())
 	}
 	return paths
 }

@@ -75,7 +75,7 @@ func shownURL(address string) string {
 	if at := strings.LastIndexByte(address, '@'); at >= 0 && !strings.Contains(address, "://") {
 		return "***" + address[at:]
 	}
-	return job.Shown(address)
+	return job.Location(address).String()
 }
 
 // URL returns the server's address, without credentials.
@@ -171,7 +171,7 @@ func rejection(method string, response *http.Response, body []byte) error {
 	case code == http.StatusUnauthorized || code == http.StatusForbidden:
 		return fmt.Errorf("%s: %w (credentials come from MLFLOW_TRACKING_TOKEN, or MLFLOW_TRACKING_USERNAME and MLFLOW_TRACKING_PASSWORD)", method, e)
 	case code/100 == 3:
-		return fmt.Errorf("%s: %w to %s: use the server's final address", method, e, job.Shown(response.Header.Get("Location")))
+		return fmt.Errorf("%s: %w to %s: use the server's final address", method, e, job.Location(response.Header.Get("Location")))
 	case e.Code == "" && code != http.StatusRequestEntityTooLarge:
 		return fmt.Errorf("%s: %w: check that this is the address of an MLflow tracking server", method, e)
 	}

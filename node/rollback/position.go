@@ -30,9 +30,9 @@ func (r *rollback) reposition(ctx context.Context, c *coordinator.StreamCheckpoi
 	}
 	const nameKey = "data.train.path"
 	name := r.job.StreamSettings()[nameKey]
-	r.job.Data.Train.Path = cmp.Or(r.Source, r.job.Data.Train.Path)
+	r.job.Data.Train.Path = cmp.Or(job.Location(r.Source), r.job.Data.Train.Path)
 	if r.job.StreamSettings()[nameKey] != name {
-		return param.Errorf(param.Invalid, "--source %s is another stream: give the new address of %s", job.Shown(r.Source), name)
+		return param.Errorf(param.Invalid, "--source %s is another stream: give the new address of %s", job.Location(r.Source), name)
 	}
 	config := feed.ConfigOf(r.job, datashard.Options{Remote: r.Remote})
 	source, err := stream.Open(ctx, config)
@@ -107,7 +107,7 @@ func (r *rollback) skip(ctx context.Context, source stream.Source, from *segment
 
 // rowsBetween counts the rows from one position to another. The count is negative if that is an earlier one.
 func (r *rollback) rowsBetween(ctx context.Context, source stream.Source, from, to segment.Position) (rows int64, err error) {
-	if strings.HasPrefix(r.job.Data.Train.Path, "kafka://") { // whose offsets count messages
+	if strings.HasPrefix(r.job.Data.Train.Path.Full(), "kafka://") { // whose offsets count messages
 		for partition, offset := range to.Offsets {
 			n := offset.At - from.Offsets[partition].At
 			if n < 0 {

@@ -50,7 +50,7 @@ func Promote(ctx context.Context, p Promotion) (version int, model *artifact.Mod
 	if err != nil {
 		return 0, nil, err
 	}
-	if version, err = output.Promote(ctx, entry, job.Shown(p.Model)); err == nil && ofStream {
+	if version, err = output.Promote(ctx, entry, job.Location(p.Model).String()); err == nil && ofStream {
 		p.Warn("the stream of this output continues from its own checkpoints, and its next version replaces this one")
 	}
 	return version, entry.Model, err

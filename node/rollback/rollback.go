@@ -167,7 +167,7 @@ func (r *rollback) openOutput(ctx context.Context) (err error) {
 		return noVersions(r.output)
 	case !slices.Contains(kept, r.To):
 		return param.Errorf(param.Invalid, "%s has no version %d: choose one from %d to %d. run.publish.keep says how many are kept",
-			job.Shown(r.Output), r.To, kept[0], kept[len(kept)-1])
+			job.Location(r.Output), r.To, kept[0], kept[len(kept)-1])
 	}
 	return nil
 }
@@ -263,7 +263,7 @@ func (r *rollback) chooseCheckpoint(ctx context.Context) (storedCheckpoint, erro
 	n := len(r.checkpoints)
 	if n == 0 || !sameFeatures && !r.checkpoints[n-1].Lineage().Equal(r.report.Stream.Began) {
 		return storedCheckpoint{}, param.Errorf(param.Invalid, "no checkpoint with the features of version %d is left: "+
-			"train with --force, model.init=%s/%s/%d and data.train.start", r.To, job.Shown(r.Output), versions.Dir, r.To)
+			"train with --force, model.init=%s/%s/%d and data.train.start", r.To, job.Location(r.Output), versions.Dir, r.To)
 	}
 	r.record.OptimizerReset = true
 	return r.checkpoints[n-1], nil

@@ -35,7 +35,7 @@ func inputsOf(j *job.Job, models []*artifact.Model) (all []input, err error) {
 	all = append(all, input{"model.init", server, datashard.Source{Path: j.Model.Init}, true})
 	if current := j.Current(); current != nil {
 		path := artifact.VersionPath(j.Output, current.Version)
-		all = append(all, input{job.CurrentVersionKey, trainer, datashard.Source{Path: path}, true})
+		all = append(all, input{job.CurrentVersionKey, trainer, datashard.Source{Path: job.Location(path)}, true})
 	}
 	if use := j.StartingPoint.Use(); use != "" {
 		role := server
@@ -60,7 +60,7 @@ func inputsOf(j *job.Job, models []*artifact.Model) (all []input, err error) {
 			input{set + "labels", trainer, datashard.Source{Path: s.Labels, Format: "text"}, false},
 			input{set + "vocab", trainer, datashard.Source{Path: s.Vocab, Format: "text"}, false})
 	}
-	return slices.DeleteFunc(all, func(in input) bool { return !filepath.IsAbs(in.source.Path) }), nil
+	return slices.DeleteFunc(all, func(in input) bool { return !filepath.IsAbs(in.source.Path.Full()) }), nil
 }
 
 // list returns the files that the input has on this machine.
@@ -68,7 +68,7 @@ func (in input) list(ctx context.Context) (u job.Upload, files []string, err err
 	if !in.model {
 		return datashard.ListUpload(ctx, in.source)
 	}
-	m, err := artifact.Open(in.source.Path)
+	m, err := artifact.Open(in.source.Path.Full())
 	if err != nil {
 		return u, nil, err
 	}
@@ -77,7 +77,7 @@ func (in input) list(ctx context.Context) (u job.Upload, files []string, err err
 			files = append(files, file)
 		}
 	}
-	return job.Upload{Path: in.source.Path}, files, nil
+	return job.Upload{Path: in.source.Path.Full()}, files, nil
 }
 
 // A fingerprint covers up to sampleFiles files of an input, and the first sampleBytes of each.
@@ -86,7 +86,7 @@ const sampleFiles, sampleBytes = 64, 4 << 10
 // probe returns a request that asks each node whether it sees these very files. It names only an evenly spaced sample
 // of them, which is enough to tell shared storage from a copy, and saves the nodes from listing the input.
 func (in input) probe(files []string) *parleyv1.SurveyRequest {
-	p := &parleyv1.InputProbe{Path: in.source.Path, Model: in.model}
+	p := &parleyv1.InputProbe{Path: in.source.Path.Full(), Model: in.model}
 	n := min(len(files), sampleFiles)
 	for i := range n {
 		p.Files = append(p.Files, []byte(files[i*(len(files)-1)/max(n-1, 1)]))

@@ -210,12 +210,12 @@ func (s *Session) provide(ctx context.Context, in input) (job.Upload, error) {
 	}
 	without := filter(nodes, func(n *parleyv1.NodeReport) bool { return !n.HasPath })
 	if unlisted != nil {
-		if len(without) > 0 && !in.model && hasFiles(path) {
+		if len(without) > 0 && !in.model && hasFiles(path.Full()) {
 			return u, unlisted
 		}
 		return u, nil // either the path exists only on the cluster, or the job will report the error
 	}
-	u.Name, err = s.upload(ctx, path, files)
+	u.Name, err = s.upload(ctx, path.Full(), files)
 	if err != nil {
 		return u, cmp.Or(ctx.Err(), s.explain(err, in, without))
 	}

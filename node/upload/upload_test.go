@@ -101,7 +101,7 @@ func (c *cluster) upload(letters, wantError string) job.Upload {
 		paths[i] = filepath.Join(c.dir, letter)
 		c.expect(os.WriteFile(paths[i], []byte(strings.Repeat(letter, inputBytes)), 0o600), "")
 	}
-	j := &job.Job{Data: job.Data{Train: job.Source{Path: paths[0], Labels: paths[1], Vocab: paths[2]}}}
+	j := &job.Job{Data: job.Data{Train: job.Source{Path: job.Location(paths[0]), Labels: job.Location(paths[1]), Vocab: job.Location(paths[2])}}}
 	j.Run.Rules = job.RunRules
 	s := NewSession(c.client(), c)
 	defer s.Close(c.Context())

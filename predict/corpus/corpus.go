@@ -15,7 +15,6 @@ import (
 	"fmt"
 
 	"parley/datashard/shardcache"
-	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/predict"
@@ -89,7 +88,7 @@ func (c *Corpus) open(ctx context.Context) (err error) {
 	}
 	key := c.key(c.data.Data().ContentKey())
 	if c.rowsKey != "" && c.rowsKey != key {
-		return param.Errorf(param.Retryable, "%s: has changed during the search: try again", job.Shown(c.Input.Path))
+		return param.Errorf(param.Retryable, "%s: has changed during the search: try again", c.Input.Path)
 	}
 	c.rowsKey = key
 	if c.filesKey != "" && c.listFiles(ctx) != c.filesKey {

@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/datashard/shardcache"
+	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/predict"
 	"parley/predict/offline"
@@ -52,7 +53,7 @@ func TestCache(t *testing.T) {
 		}
 		var results []any
 		for _, cache := range []*shardcache.Cache{nil, cache} {
-			c := Corpus{Input: offline.Input{Path: path, Keep: []string{"id"}}, Model: m.Scorer, Cache: cache}
+			c := Corpus{Input: offline.Input{Path: job.Location(path), Keep: []string{"id"}}, Model: m.Scorer, Cache: cache}
 			defer c.Close()
 			found := must(c.Search(t.Context(), query, 3))
 			rows := []int64{found[0].Row - 1, found[2].Row - 1, 5*offline.BatchRows + 499}
@@ -97,7 +98,7 @@ func TestSketches(t *testing.T) {
 	writeDocuments(t, path, m, 1)
 	cache := must(shardcache.Open(t.TempDir(), 1<<30, func() time.Time { return time.Now().Add(time.Minute) }))
 	open := func() *Corpus {
-		c := &Corpus{Input: offline.Input{Path: path}, Model: m.Scorer, Cache: cache}
+		c := &Corpus{Input: offline.Input{Path: job.Location(path)}, Model: m.Scorer, Cache: cache}
 		t.Cleanup(c.Close)
 		return c
 	}
@@ -131,7 +132,7 @@ func TestSearchAll(t *testing.T) {
 	}
 	for _, cache := range []*shardcache.Cache{nil, must(shardcache.Open(t.TempDir(), 1<<30, time.Now))} {
 		var warnings []string
-		c := &Corpus{Input: offline.Input{Path: path}, Model: m.Scorer, Cache: cache}
+		c := &Corpus{Input: offline.Input{Path: job.Location(path)}, Model: m.Scorer, Cache: cache}
 		c.Reader.Warn = func(text string) { warnings = append(warnings, text) }
 		defer c.Close()
 		got, passes := map[int64][]predict.Neighbour{}, 0

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"parley/internal/job"
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/predict"
@@ -45,7 +44,7 @@ func (c *Corpus) SearchAll(ctx context.Context, queries *Corpus, top int, emit f
 		return err
 	}
 	if g.empty == g.seen {
-		return param.Errorf(param.Invalid, "%s: no query has terms that the model knows: check its format and its columns", job.Shown(queries.Input.Path))
+		return param.Errorf(param.Invalid, "%s: no query has terms that the model knows: check its format and its columns", queries.Input.Path)
 	}
 	if g.empty > 0 {
 		c.Reader.Warn(fmt.Sprintf("%d of %d queries have no terms that the model knows, or a vector of zeros, and so no similar documents; the first is query %d",

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"parley/datashard"
-	"parley/internal/job"
 	"parley/internal/linalg/topk"
 	"parley/internal/param"
 	"parley/internal/rows/table"
@@ -49,7 +48,7 @@ func (c *Corpus) Snapshot(ctx context.Context, old *Snapshot) (*Snapshot, error)
 	}
 	if c.data.Rows >= math.MaxUint32 {
 		return nil, param.Errorf(param.Invalid, "%s: has %d documents, but a server can search at most %d: "+
-			"divide them among several", job.Shown(c.Input.Path), c.data.Rows, uint32(math.MaxUint32-1))
+			"divide them among several", c.Input.Path, c.data.Rows, uint32(math.MaxUint32-1))
 	}
 	s := &Snapshot{Columns: c.data.Keep(), hasNull: c.data.Data().Schema().HasNull()}
 	if err := s.readCells(ctx, c.data); err != nil {

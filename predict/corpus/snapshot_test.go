@@ -17,6 +17,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	"parley/datashard"
+	"parley/internal/job"
 	"parley/internal/linalg/topk"
 	"parley/internal/rows/table"
 	"parley/predict"
@@ -70,7 +71,7 @@ func (l *library) readText(text string, old *Snapshot) (*Snapshot, error) {
 
 func (l *library) corpus() *Corpus {
 	return &Corpus{Reader: offline.Reader{Warn: func(string) {}}, Model: l.model.Scorer,
-		Input: offline.Input{Path: l.path, Keep: []string{"id", "year"}}}
+		Input: offline.Input{Path: job.Location(l.path), Keep: []string{"id", "year"}}}
 }
 
 func (l *library) read(old *Snapshot) *Snapshot {

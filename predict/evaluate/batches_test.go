@@ -12,6 +12,7 @@ import (
 	"gonum.org/v1/gonum/stat"
 
 	"parley/custom"
+	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/predict"
 	"parley/predict/evaluate"
@@ -130,7 +131,7 @@ func TestOwnLossHasRandomBatches(t *testing.T) {
 		t.Errorf("%d rows have the variance %v, want 1/12", r.Rows, r.Metrics["loss"])
 	}
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	alone, err := evaluate.Run(t.Context(), reader, m, offline.Input{Path: path}, options{})
+	alone, err := evaluate.Run(t.Context(), reader, m, offline.Input{Path: job.Location(path)}, options{})
 	must(t, err)
 	if alone.Intervals["loss"] != r.Intervals["loss"] {
 		t.Errorf("one core gives %v, and all give %v", alone.Intervals, r.Intervals)

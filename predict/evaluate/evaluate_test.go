@@ -10,6 +10,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/require"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/predict"
 	"parley/predict/evaluate"
@@ -27,14 +28,14 @@ const (
 
 func run(t *testing.T, m *predict.Scorer, path string, o options) *evaluate.Result {
 	t.Helper()
-	r, err := evaluate.Run(t.Context(), reader, m, offline.Input{Path: path}, o)
+	r, err := evaluate.Run(t.Context(), reader, m, offline.Input{Path: job.Location(path)}, o)
 	must(t, err)
 	return r
 }
 
 func wantRefusal(t *testing.T, m *predict.Scorer, path string, o options, text string) {
 	t.Helper()
-	_, err := evaluate.Run(t.Context(), reader, m, offline.Input{Path: path}, o)
+	_, err := evaluate.Run(t.Context(), reader, m, offline.Input{Path: job.Location(path)}, o)
 	wantError(t, err, text)
 	same(t, text, param.KindOf(err), param.Invalid)
 }
@@ -49,7 +50,7 @@ func wantWarnings(t *testing.T, r *evaluate.Result, codes ...string) {
 }
 
 func newEvaluator(t *testing.T, m *predict.Scorer, path string, o options) *evaluate.Evaluator {
-	inputs, err := o.Inputs(m, offline.Input{Path: path})
+	inputs, err := o.Inputs(m, offline.Input{Path: job.Location(path)})
 	must(t, err)
 	d, err := reader.Open(t.Context(), m.Stored, inputs[0])
 	must(t, err)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"parley/internal/diagnostics/require"
+	"parley/internal/job"
 	"parley/internal/rows/batch"
 	"parley/predict"
 	"parley/predict/evaluate"
@@ -35,7 +36,7 @@ func TestRankingByGroups(t *testing.T) {
 	}
 	own, others := ndcg(m), ndcg(other)
 	var keys []uint64
-	in := offline.Input{Path: path, Labeled: true, Evaluation: true}
+	in := offline.Input{Path: job.Location(path), Labeled: true, Evaluation: true}
 	must(t, reader.Rows(t.Context(), m.Stored, in, func(b *batch.CSR) error {
 		keys = append(keys, b.Groups...)
 		return nil
@@ -71,7 +72,7 @@ func TestRecommender(t *testing.T) {
 	m, _ := train(t, training, "user: user, item: item", "kind: als, rank: 8, l2: 1, alpha: 2")
 	other, _ := train(t, training, "user: user, item: item", "kind: als, rank: 2, l2: 1, alpha: 2")
 	alone := func(m *predict.Scorer, name string) (all examples) {
-		d, err := reader.Open(t.Context(), m.Stored, offline.Input{Path: path}.OfEvents(m.Recommender))
+		d, err := reader.Open(t.Context(), m.Stored, offline.Input{Path: job.Location(path)}.OfEvents(m.Recommender))
 		must(t, err)
 		defer d.Close()
 		events, err := d.ReadEvents(t.Context(), m.Recommender)

@@ -11,6 +11,7 @@ import (
 
 	"gonum.org/v1/gonum/stat/distuv"
 
+	"parley/internal/job"
 	"parley/internal/rows/batch"
 	"parley/predict"
 	"parley/predict/evaluate"
@@ -80,7 +81,7 @@ func (all examples) unweighted() examples { return all.with(func(_ int, e *examp
 // scored returns the rows with the predictions of a model for their file.
 func (all examples) scored(t *testing.T, m *predict.Scorer, path string) examples {
 	var scores []float64
-	must(t, reader.Rows(t.Context(), m.Stored, offline.Input{Path: path}, func(b *batch.CSR) error {
+	must(t, reader.Rows(t.Context(), m.Stored, offline.Input{Path: job.Location(path)}, func(b *batch.CSR) error {
 		var s predict.Scores
 		err := m.Score(&s, b, false)
 		for i := range s.Rows {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/internal/job"
 	"parley/internal/rows/batch"
 	"parley/predict"
 	"parley/predict/offline"
@@ -18,7 +19,7 @@ import (
 // columns of these rows but their features. label names the column of the labels.
 func (all examples) stored(t *testing.T, m *predict.Scorer, path, label string) string {
 	var lines []byte
-	must(t, reader.Rows(t.Context(), m.Stored, offline.Input{Path: path}, func(b *batch.CSR) error {
+	must(t, reader.Rows(t.Context(), m.Stored, offline.Input{Path: job.Location(path)}, func(b *batch.CSR) error {
 		var s predict.Scores
 		err := m.Score(&s, b, m.HasProbabilities())
 		for i := range s.Rows {

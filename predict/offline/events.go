@@ -113,7 +113,7 @@ func (in Input) idSource() datashard.Source {
 	s := datashard.Source{Path: in.Path, Format: in.Format, Columns: in.Columns, Where: in.Where,
 		Version: job.TableVersion(in.Version), AsOf: in.AsOf, Unlabeled: true, Fitted: new(datashard.FittedInput)}
 	if s.Format == "" {
-		s.Format = job.FormatAt(in.Path, s.Partitions())
+		s.Format = job.FormatAt(in.Path.Full(), s.Partitions())
 	}
 	if s.Format == "" {
 		s.Format, s.FormatByName = "text", true

@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/feature"
+	"parley/internal/job"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
 	"parley/predict"
@@ -20,7 +21,7 @@ func TestAFeatureThatNoRowHasIsReported(t *testing.T) {
 	for text, want := range map[string]bool{empty: true, empty + "50,Oslo\n": false} {
 		var warnings string
 		r := Reader{Warn: func(text string) { warnings += text }}
-		err := r.Rows(t.Context(), m.Stored, Input{Path: writeFile(t, t.TempDir(), "a.csv", text)},
+		err := r.Rows(t.Context(), m.Stored, Input{Path: job.Location(writeFile(t, t.TempDir(), "a.csv", text))},
 			func(*batch.CSR) error { return nil })
 		if err != nil || strings.Contains(warnings, "do without them: size:") != want {
 			t.Errorf("error %v, warnings %q", err, warnings)

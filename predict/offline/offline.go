@@ -28,10 +28,10 @@ import (
 
 // Input names a dataset of raw rows.
 type Input struct {
-	Path   string
-	Format string // empty: from the extension of Path, else that of the training data
-	Vocab  string // vocabulary file of uci-bow or matrix-market data; empty: the one next to Path, if any
-	Where  string // row filter for formats with columns, as in datashard.Source
+	Path   job.Location
+	Format string       // empty: from the extension of Path, else that of the training data
+	Vocab  job.Location // vocabulary file of uci-bow or matrix-market data; empty: the one next to Path, if any
+	Where  string       // row filter for formats with columns, as in datashard.Source
 	// LastPartitions and Pin choose partitions, as in datashard.Source.
 	LastPartitions int    `json:",omitempty"`
 	Pin            string `json:",omitempty"`
@@ -46,8 +46,8 @@ type Input struct {
 	Labeled bool     // labels and weights are read as in training; otherwise they are optional and ignored
 	Keep    []string // distinct columns whose raw values each Batch has
 
-	Evaluation bool   // as in datashard.Source
-	Labels     string // label file of idx, uci-bow or matrix-market data
+	Evaluation bool         // as in datashard.Source
+	Labels     job.Location // label file of idx, uci-bow or matrix-market data
 
 	// TargetsOnly reads a table that need not have the features: rows get only their label, weight, exposure and group.
 	TargetsOnly bool `json:",omitempty"`
@@ -191,19 +191,19 @@ func (in Input) source(m *artifact.Model) (datashard.Source, error) {
 	s.Path, s.Vocab, s.Where, s.Unlabeled, s.Keep = in.Path, in.Vocab, in.Where, !in.Labeled, in.Keep
 	s.Version, s.AsOf, s.LineColumn = job.TableVersion(in.Version), in.AsOf, in.LineColumn
 	s.LastPartitions, s.Pin = in.LastPartitions, in.Pin
-	known := cmp.Or(in.Format, job.FormatAt(in.Path, s.Partitions())) // which does not list the objects below a URL
+	known := cmp.Or(in.Format, job.FormatAt(in.Path.Full(), s.Partitions())) // which does not list the objects below a URL
 	if in.Format == "" && !in.HasColumns && !in.TargetsOnly && takesDocuments(m) &&
-		job.HoldsDocumentsWith(in.Path, s.Partitions(), "text") {
+		job.HoldsDocumentsWith(in.Path.Full(), s.Partitions(), "text") {
 		known = job.Documents
-	} else if s.Format == job.Documents && strings.Contains(in.Path, "://") {
+	} else if s.Format == job.Documents && in.Path.IsURL() {
 		s.Format = "" // detected from the objects
 	}
 	s.Format, s.FormatByName = cmp.Or(known, s.Format), known == ""
 	if in.Vocab != "" && !job.HasVocabFile(s.Format) {
-		return s, param.Errorf(param.Invalid, "--vocab applies only to uci-bow and matrix-market data, but %s is %s", job.Shown(in.Path), s.Format)
+		return s, param.Errorf(param.Invalid, "--vocab applies only to uci-bow and matrix-market data, but %s is %s", in.Path, s.Format)
 	}
 	if in.Vocab == "" && s.Format == "uci-bow" && s.Fitted.Words != nil {
-		s.Vocab = vocabBeside(in.Path)
+		s.Vocab = job.Location(vocabBeside(in.Path.Full()))
 	}
 	if in.HasColumns {
 		s.Columns, s.InheritsColumns = in.Columns, false
@@ -220,7 +220,7 @@ func takesDocuments(m *artifact.Model) bool {
 // addLabels makes a source for evaluation read its labels as the training data did.
 func (in Input) addLabels(s *datashard.Source, m *artifact.Model) error {
 	if in.Labels != "" && !job.HasLabelFile(s.Format) {
-		return param.Errorf(param.Invalid, "--labels applies only to idx, uci-bow and matrix-market data, but %s is %s", job.Shown(in.Path), s.Format)
+		return param.Errorf(param.Invalid, "--labels applies only to idx, uci-bow and matrix-market data, but %s is %s", in.Path, s.Format)
 	}
 	if s.Evaluation = in.Evaluation; !in.Evaluation || !in.Labeled {
 		return nil

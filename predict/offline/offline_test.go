@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/datashard/connector/objectstore"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
 	"parley/predict"
@@ -45,7 +46,7 @@ func TestRows(t *testing.T) {
 		return all, err
 	}
 	dir := t.TempDir()
-	named := Input{Path: writeFile(t, dir, "a.csv", "size,city\n100,Oslo\n50,Atlantis\n")}
+	named := Input{Path: job.Location(writeFile(t, dir, "a.csv", "size,city\n100,Oslo\n50,Atlantis\n"))}
 	want, err := predictions(named)
 	if err != nil || len(want) != 2 || want[0] == want[1] {
 		t.Fatalf("predictions %v, error %v", want, err)
@@ -53,7 +54,7 @@ func TestRows(t *testing.T) {
 	if len(warnings) != 1 || !strings.Contains(warnings[0], "unseen categories") {
 		t.Errorf("warnings %q", warnings)
 	}
-	got, err := predictions(Input{Path: writeFile(t, dir, "b.txt", "Oslo,100\nAtlantis,50\n"), Format: "csv", Columns: []string{"city", "size"}, HasColumns: true})
+	got, err := predictions(Input{Path: job.Location(writeFile(t, dir, "b.txt", "Oslo,100\nAtlantis,50\n")), Format: "csv", Columns: []string{"city", "size"}, HasColumns: true})
 	if diff := cmp.Diff(want, got); diff != "" || err != nil {
 		t.Errorf("without a header: %v\n%s", err, diff)
 	}
@@ -106,7 +107,7 @@ func TestJoinedFiles(t *testing.T) {
 	var warnings []string
 	r := Reader{Warn: func(text string) { warnings = append(warnings, text) }}
 	read := func(second string) (rows int, err error) {
-		in := Input{Path: writeFile(t, t.TempDir(), "a.csv", "Size,City\n100,Oslo\n"+second), Keep: []string{"SIZE"}}
+		in := Input{Path: job.Location(writeFile(t, t.TempDir(), "a.csv", "Size,City\n100,Oslo\n"+second)), Keep: []string{"SIZE"}}
 		err = r.Rows(t.Context(), m.Stored, in, func(b *batch.CSR) error {
 			rows += b.Rows()
 			return nil
@@ -116,7 +117,7 @@ func TestJoinedFiles(t *testing.T) {
 	if rows, err := read("Size,City\n50,Oslo\n"); rows != 2 || err != nil || len(warnings) != 1 || !strings.Contains(warnings[0], "a.csv:3") {
 		t.Errorf("%d rows, error %v, warnings %q", rows, err, warnings)
 	}
-	in := Input{Path: writeFile(t, t.TempDir(), "a.csv", "size,city\n100,Oslo\ncity,size\nOslo,50\n")}
+	in := Input{Path: job.Location(writeFile(t, t.TempDir(), "a.csv", "size,city\n100,Oslo\ncity,size\nOslo,50\n"))}
 	if _, err := r.Open(t.Context(), m.Stored, in); err == nil || !strings.Contains(err.Error(), "another order") {
 		t.Errorf("another order: %v", err)
 	}

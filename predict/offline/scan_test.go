@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"parley/internal/job"
 	"parley/predict"
 )
 
@@ -44,7 +45,7 @@ func TestScan(t *testing.T) {
 		writeFile(t, dir, fmt.Sprint(file, ".csv"), text+",-,\n")
 		want = append(want, "")
 	}
-	d, _ := openHomes(t, Input{Path: dir, Keep: []string{"id"}})
+	d, _ := openHomes(t, Input{Path: job.Location(dir), Keep: []string{"id"}})
 	var got []string
 	scan := func() (Notes, error) {
 		return Scan(t.Context(), d, d.Units(BatchRows), func(ids *[]string, b *Batch) error {

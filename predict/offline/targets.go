@@ -3,7 +3,6 @@ package offline
 import (
 	"parley/datashard"
 	"parley/internal/artifact"
-	"parley/internal/job"
 )
 
 // targetSource is Source for Input.TargetsOnly. Such a table was not made like the training data, so it has a header
@@ -24,4 +23,4 @@ func targetSource(m *artifact.Model) (s datashard.Source, err error) {
 }
 
 // Path returns the path of the input, for messages.
-func (d *Dataset) Path() string { return job.Shown(d.input.Path) }
+func (d *Dataset) Path() string { return d.input.Path.String() }

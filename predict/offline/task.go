@@ -47,7 +47,7 @@ func RunTask(ctx context.Context, t Task) ([]byte, error) {
 func TaskModel(m *artifact.Model, path string, in Input) job.TaskModel {
 	in.Path, in.Vocab, in.Labels, in.Where = "", "", "", ""
 	input, _ := json.Marshal(in) // plain values
-	return job.TaskModel{Path: path, Digest: digest(m), Input: input}
+	return job.TaskModel{Path: job.Location(path), Digest: digest(m), Input: input}
 }
 
 func digest(m *artifact.Model) string {
@@ -58,7 +58,7 @@ func digest(m *artifact.Model) string {
 // TaskInput is the inverse of TaskModel, on a trainer: it checks the model, and returns the input with the job's source.
 func TaskInput(m *artifact.Model, t job.TaskModel, from job.Source) (in Input, s datashard.Source, err error) {
 	if digest(m) != t.Digest {
-		return in, s, param.Errorf(param.Corrupt, "%s: is not the model that the job was submitted with: give all nodes the same model, and do not replace it while the job runs", job.Shown(t.Path))
+		return in, s, param.Errorf(param.Corrupt, "%s: is not the model that the job was submitted with: give all nodes the same model, and do not replace it while the job runs", t.Path)
 	}
 	if err := json.Unmarshal(t.Input, &in); err != nil {
 		return in, s, param.Errorf(param.Invalid, "the input of the task is malformed: %w", err)

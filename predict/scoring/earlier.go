@@ -24,11 +24,7 @@ import (
 // sampleBytes is how much of a text is examined. It has room for the header of a table with many thousand columns.
 const sampleBytes = 1 << 20
 
-var (
-	matrixHeader = regexp.MustCompile(`(?s)^.NUMPY.{3,4}\{'descr': '<f4', 'fortran_order': False, 'shape': \(\d+, \d+\)`)
-	// firstComponent matches the first column of the vectors of a topic model.
-	firstComponent = regexp.MustCompile(`^(topic|component)_0$`)
-)
+var matrixHeader = regexp.MustCompile(`(?s)^.NUMPY.{3,4}\{'descr': '<f4', 'fortran_order': False, 'shape': \(\d+, \d+\)`)
 
 // Wrote reports whether a file has the form of an output of [Write]. The model and the options say what else than the
 // usual column names and numbers may be in it. They need not be those that it was written with.
@@ -73,7 +69,7 @@ func sample(file *io.SectionReader) []byte {
 
 // hasResultColumn reports whether the columns of a table include the first that a command adds to the kept ones.
 func hasResultColumn(columns []string, model *predict.Scorer, o Options) bool {
-	names := []string{"prediction"}
+	names := []string{"prediction", "topic_0"}
 	if o.VectorColumn != "" {
 		names = append(names, o.VectorColumn)
 	}
@@ -82,9 +78,7 @@ func hasResultColumn(columns []string, model *predict.Scorer, o Options) bool {
 		names = append(names, first, table.Element(first, 0))
 	}
 	recommends := !slices.ContainsFunc(recommendFields(), func(f columnar.Field) bool { return !slices.Contains(columns, f.Name) })
-	return recommends || slices.ContainsFunc(columns, func(name string) bool {
-		return slices.Contains(names, name) || firstComponent.MatchString(name)
-	})
+	return recommends || slices.ContainsFunc(columns, func(name string) bool { return slices.Contains(names, name) })
 }
 
 func columnsOf(f *columnar.File, err error) []string {

@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/datashard/format/columnar"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/rows/table"
 	"parley/predict"
@@ -27,7 +28,7 @@ func open(t *testing.T, model, path string, keep ...string) (*offline.Dataset, *
 	if err != nil {
 		t.Fatal(err)
 	}
-	d, err := offline.Reader{Warn: func(text string) { t.Log(text) }}.Open(t.Context(), m.Stored, offline.Input{Path: path, Keep: keep})
+	d, err := offline.Reader{Warn: func(text string) { t.Log(text) }}.Open(t.Context(), m.Stored, offline.Input{Path: job.Location(path), Keep: keep})
 	if err != nil {
 		t.Fatal(err)
 	}

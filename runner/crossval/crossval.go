@@ -35,7 +35,7 @@ type Fold struct {
 
 // Open opens the training data of the fold. The caller closes it.
 func (f Fold) Open(ctx context.Context, r offline.Reader, s job.Source) (*offline.Dataset, error) {
-	in := offline.Input{Path: s.Path, Format: s.Format, Vocab: s.MatchedVocab(), Labels: s.Labels, Where: s.Where,
+	in := offline.Input{Path: s.Path, Format: s.Format, Vocab: job.Location(s.MatchedVocab()), Labels: s.Labels, Where: s.Where,
 		Version: string(s.Version), AsOf: s.AsOf, LastPartitions: s.LastPartitions, Pin: s.Pin,
 		Labeled: true, Evaluation: true}
 	if f.Report.Split != nil {

@@ -74,7 +74,7 @@ func (c foldCase) check(t *testing.T) {
 	path := write(t, "rows.csv", c.table(-1))
 	f.Model, f.Report = train(t, path, "label: y, holdout: 0.25, fold: 1, "+c.data, c.model)
 	var predictions []string // of all rows, as parley predict writes them
-	must(t, reader.Rows(t.Context(), f.Model.Stored, offline.Input{Path: path}, func(b *batch.CSR) error {
+	must(t, reader.Rows(t.Context(), f.Model.Stored, offline.Input{Path: job.Location(path)}, func(b *batch.CSR) error {
 		var s predict.Scores
 		must(t, f.Model.Score(&s, b, f.Model.Output == predict.Class))
 		s.NoExponent = true
@@ -101,13 +101,13 @@ func (c foldCase) check(t *testing.T) {
 			want = append(want, line)
 		}
 	}
-	spoiled := job.Source{Path: write(t, "spoiled.csv", c.table(bad))}
+	spoiled := job.Source{Path: job.Location(write(t, "spoiled.csv", c.table(bad)))}
 	same(t, "the lines", predicted(t, f, spoiled), want)
 	outcomes, err := f.Outcomes(t.Context(), open(t, f, spoiled))
 	must(t, err)
 	same(t, "the number of outcomes", len(outcomes), len(want)-1)
 	if !f.Model.Job.Data.Weight.AreCounts() {
-		wantHoldoutMetrics(t, f, job.Source{Path: path})
+		wantHoldoutMetrics(t, f, job.Source{Path: job.Location(path)})
 	}
 }
 
@@ -147,8 +147,8 @@ func wantHoldoutMetrics(t *testing.T, f Fold, s job.Source) {
 
 func TestFoldOfGroups(t *testing.T) {
 	var f Fold
-	s := job.Source{Path: write(t, "rows.csv", foldCase{label: amount}.table(-1))}
-	f.Model, f.Report = train(t, s.Path, "label: y, holdout: 0.25, fold: 1, split: {group: key}", "kind: linear")
+	s := job.Source{Path: job.Location(write(t, "rows.csv", foldCase{label: amount}.table(-1)))}
+	f.Model, f.Report = train(t, s.Path.Full(), "label: y, holdout: 0.25, fold: 1, split: {group: key}", "kind: linear")
 	wantHoldoutMetrics(t, f, s)
 	all := len(predicted(t, f, s)) - 1
 	same(t, "rows outside whole groups", all%10, 0)

@@ -34,7 +34,7 @@ func TestNamedAdditiveModelTakesTheValidatedLoss(t *testing.T) {
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s, err := Profiler{Label: "visits"}.Profile(t.Context(), datashard.Source{Path: path}, datashard.Options{})
+	s, err := Profiler{Label: "visits"}.Profile(t.Context(), datashard.Source{Path: job.Location(path)}, datashard.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -43,7 +43,7 @@ func (s *Survey) newDraft() (*jobDraft, error) {
 
 // prepare assigns the roles of the columns, and checks that a job can train on them.
 func (d *jobDraft) prepare() error {
-	s, name := d.survey, job.Shown(d.survey.Path)
+	s, name := d.survey, d.survey.Path.String()
 	option := "--"
 	if d.direct {
 		option = "data.train."
@@ -303,7 +303,7 @@ func balance(c *Column) string {
 
 // Stem returns the name of a dataset without its extensions. A glob such as days/*.csv is named after its directory.
 func Stem(p string) string {
-	p = strings.TrimSuffix(job.Shown(p), "?***")
+	p = strings.TrimSuffix(job.Location(p).String(), "?***")
 	p, _ = filepath.Abs(p) // for . and ..
 	for ; p != filepath.Dir(p); p = filepath.Dir(p) {
 		stem := filepath.Base(p)

@@ -180,7 +180,7 @@ func FuzzDraft(f *testing.F) {
 		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		s, err := new(Profiler).Profile(t.Context(), datashard.Source{Path: path, Format: "csv"}, datashard.Options{})
+		s, err := new(Profiler).Profile(t.Context(), datashard.Source{Path: job.Location(path), Format: "csv"}, datashard.Options{})
 		if err != nil {
 			return
 		}

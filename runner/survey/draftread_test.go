@@ -20,7 +20,7 @@ func TestPathsAreNoNotation(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s, err := new(Profiler).Profile(t.Context(), datashard.Source{Path: dir, Format: job.Documents}, datashard.Options{})
+	s, err := new(Profiler).Profile(t.Context(), datashard.Source{Path: job.Location(dir), Format: job.Documents}, datashard.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -126,11 +126,11 @@ func (d *jobDraft) findEvents() error {
 		e.guess(&e.item, mayBeID)
 		if len(s.Columns) == 1 && strings.Contains(s.Columns[0].Name, " ") {
 			return param.Errorf(param.Invalid, "%s: has only the column %s: if spaces separate its users and items, "+
-				"set data.train.format=spaces", job.Shown(s.Path), quoted(s.Columns[0].Name))
+				"set data.train.format=spaces", s.Path, quoted(s.Columns[0].Name))
 		}
 		if e.user == nil || e.item == nil || s.hasGivenLabel() {
 			return param.Errorf(param.Invalid, "%s: recommendations need a table with a column of users and one of items, and no --label: name them with data.user=COLUMN data.item=COLUMN",
-				job.Shown(s.Path))
+				s.Path)
 		}
 		d.events = e
 	case !open || !e.isLikely():

@@ -27,7 +27,7 @@ func takeExcerpt(t *testing.T, header string, row func(i int) string) *Survey {
 	}
 	p := Profiler{Label: "y", Limit: DraftLimit}
 	p.Limit.Rows = excerptTotal / 5
-	return panics.Must(p.Profile(t.Context(), datashard.Source{Path: path}, datashard.Options{}))
+	return panics.Must(p.Profile(t.Context(), datashard.Source{Path: job.Location(path)}, datashard.Options{}))
 }
 
 func TestExcerptEstimatesTheWholeData(t *testing.T) {

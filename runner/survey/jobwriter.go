@@ -32,10 +32,10 @@ func (w *jobWriter) write() {
 	if s.IsSample() {
 		rows = sampleOf + thousands(roundCount(s.Rows))
 	}
-	w.line("# A starter job, drafted from %s rows of %s.", rows, oneLine(path.Base(job.Shown(s.Path))))
-	name, again := nameOf(s.Path), ""
+	w.line("# A starter job, drafted from %s rows of %s.", rows, oneLine(path.Base(s.Path.String())))
+	name, again := nameOf(s.Path.String()), ""
 	if d.direct {
-		name, again = nameOf(Stem(s.Path)), " --force"
+		name, again = nameOf(Stem(s.Path.String())), " --force"
 	}
 	w.line("# Train with: parley train job.yaml%s (docs/reference/job.md explains all keys)", again)
 	w.line("name: %s", scalar(name))
@@ -75,9 +75,13 @@ func (w *jobWriter) write() {
 // source returns the value of data.train.
 func (w *jobWriter) source() string {
 	s := w.draft.survey
-	keys := []string{"path: " + scalar(s.Path), "format: " + s.Format}
+	text := job.Location.String
+	if w.draft.direct { // this text is trained, and its copy in the output is redacted
+		text = job.Location.Full
+	}
+	keys := []string{"path: " + scalar(text(s.Path)), "format: " + s.Format}
 	if s.Catalog != "" {
-		keys = []string{"catalog: " + scalar(s.Catalog), "table: " + scalar(s.Path)}
+		keys = []string{"catalog: " + scalar(text(s.Catalog)), "table: " + scalar(text(s.Path))}
 	}
 	add := func(key, value string) {
 		if value != "" {
@@ -92,8 +96,8 @@ func (w *jobWriter) source() string {
 		keys = append(keys, fmt.Sprintf("last_partitions: %d", n))
 	}
 	keys = appendNames(keys, "select", s.source.Select)
-	add("labels", s.source.Labels)
-	add("vocab", s.source.Vocab)
+	add("labels", text(s.source.Labels))
+	add("vocab", text(s.source.Vocab))
 	return "{" + strings.Join(keys, ", ") + "}"
 }
 

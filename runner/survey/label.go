@@ -111,17 +111,17 @@ func (s *Survey) SetLabel(name string) error {
 		return nil
 	}
 	if s.Sparse != nil {
-		return param.Errorf(param.Invalid, "%s: rows of format %s have no named columns: remove --label, or set the format if this is a table", job.Shown(s.Path), s.Format)
+		return param.Errorf(param.Invalid, "%s: rows of format %s have no named columns: remove --label, or set the format if this is a table", s.Path, s.Format)
 	}
 	names := buffer.Map(s.Columns, func(c Column) string { return c.Name })
 	i := slices.Index(names, name)
 	if i < 0 {
-		return unknownLabel(job.Shown(s.Path), name, names)
+		return unknownLabel(s.Path.String(), name, names)
 	}
 	c := &s.Columns[i]
 	if !c.canBeLabelWith(param.MaxLabels) {
 		return param.Errorf(param.Invalid, "%s: column %s (%s, %s) cannot be the label: choose one with at least two distinct numbers, or with 2 to %d classes",
-			job.Shown(s.Path), quoted(name), c.Type, plural(c.Distinct, "distinct value"), param.MaxLabels)
+			s.Path, quoted(name), c.Type, plural(c.Distinct, "distinct value"), param.MaxLabels)
 	}
 	s.Label = &Label{Column: name, Why: givenLabel, Values: s.asLabel(c)}
 	s.findQuantities()
@@ -137,7 +137,7 @@ func (s *Survey) CheckReadings(read map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(read)) {
 		isRead := slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Name == name || c.vector == name })
 		if !isRead && !slices.ContainsFunc(s.Decisions, func(d coltype.Decision) bool { return d.Column == name }) {
-			return param.Errorf(param.Invalid, "%s: data.read.%s: no column %q; %s", job.Shown(s.Path), name, name,
+			return param.Errorf(param.Invalid, "%s: data.read.%s: no column %q; %s", s.Path, name, name,
 				feature.Suggest(name, buffer.Map(s.Columns, func(c Column) string { return c.Name })))
 		}
 	}

@@ -43,7 +43,7 @@ func TestStringsAreReadAsInCSV(t *testing.T) {
 		if err := parquet.WriteFile(path, rows); err != nil {
 			t.Fatal(err)
 		}
-		s, err := new(Profiler).Profile(t.Context(), datashard.Source{Path: path}, datashard.Options{})
+		s, err := new(Profiler).Profile(t.Context(), datashard.Source{Path: job.Location(path)}, datashard.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}

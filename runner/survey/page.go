@@ -5,7 +5,6 @@ import (
 	"io"
 	"path"
 
-	"parley/internal/job"
 	"parley/internal/report/chart"
 )
 
@@ -29,7 +28,7 @@ func (s *Survey) WritePage(w io.Writer) error {
 		}
 	}
 	header := []string{"column", "type", "values", "missing", "distinct", "min", "mean", "max"}
-	_, err := io.WriteString(w, string(chart.Page(path.Base(job.Shown(s.Path))+": data profile",
+	_, err := io.WriteString(w, string(chart.Page(path.Base(s.Path.String())+": data profile",
 		chart.Text(s.headline()),
 		s.badRowsSection(),
 		chart.Section("Label", label...),

@@ -53,7 +53,7 @@ func surveyOfLake(t *testing.T, directory string, ownShops bool) *Survey {
 			t.Fatal(err)
 		}
 	}
-	s, err := new(Profiler).Profile(t.Context(), datashard.Source{Path: lake}, datashard.Options{})
+	s, err := new(Profiler).Profile(t.Context(), datashard.Source{Path: job.Location(lake)}, datashard.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

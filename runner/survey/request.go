@@ -79,13 +79,13 @@ func ranks(given *job.Job) bool {
 
 // queryFile returns the file beside libsvm data in which LightGBM keeps the sizes of the groups, or "".
 func (s *Survey) queryFile() string {
-	if _, err := os.Stat(s.Path + ".query"); err != nil || s.Format != "libsvm" {
+	if _, err := os.Stat(s.Path.Full() + ".query"); err != nil || s.Format != "libsvm" {
 		return ""
 	}
-	if bytes.Contains(datafile.Head(s.Path), []byte("qid:")) {
+	if bytes.Contains(datafile.Head(s.Path.Full()), []byte("qid:")) {
 		return ""
 	}
-	return s.Path + ".query"
+	return s.Path.Full() + ".query"
 }
 
 // ranksClicks reports whether the grades of a ranking are two names, such as true and false, of which one is known to

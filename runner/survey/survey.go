@@ -19,14 +19,14 @@ import (
 
 // Survey is the profile of a dataset.
 type Survey struct {
-	Path string `json:"path"`
+	Path job.Location `json:"path"`
 	// Catalog is the address of the catalog that located the data, if any. Path is then the table's name in it.
-	Catalog string `json:"catalog,omitempty"`
-	Format  string `json:"format"`
-	Files   int    `json:"files"`
-	Bytes   int64  `json:"bytes"` // of text, after decompression
-	Rows    int64  `json:"rows"`  // bad ones too
-	SHA256  string `json:"sha256"`
+	Catalog job.Location `json:"catalog,omitempty"`
+	Format  string       `json:"format"`
+	Files   int          `json:"files"`
+	Bytes   int64        `json:"bytes"` // of text, after decompression
+	Rows    int64        `json:"rows"`  // bad ones too
+	SHA256  string       `json:"sha256"`
 	// Table is the version of a table that was read, nil where the data is files.
 	Table   *plan.TableVersion `json:"table,omitempty"`
 	BadRows int64              `json:"bad_rows"`
@@ -103,17 +103,17 @@ type Profiler struct {
 // are those of datashard.Open and Scan, which name the file: a missing one, one without rows, a corrupt one.
 func (p Profiler) Profile(ctx context.Context, source datashard.Source, options datashard.Options) (s *Survey, err error) {
 	if source.Format == "" {
-		if source.Format, err = datashard.FormatOf(ctx, source.Path, source.Partitions(), options); err != nil {
+		if source.Format, err = datashard.FormatOf(ctx, source.Path.Full(), source.Partitions(), options); err != nil {
 			return nil, err
 		}
 	}
 	if len(source.Columns) > 0 && !job.IsDelimited(source.Format) {
 		return nil, param.Errorf(param.Invalid, "%s: column names apply only to csv and tsv files without a header, and this is %s: remove them, or give the format",
-			job.Shown(source.Path), source.Format)
+			source.Path, source.Format)
 	}
 	for i, name := range source.Columns {
 		if slices.Contains(source.Columns[:i], name) {
-			return nil, param.Errorf(param.Invalid, "%s: two columns are named %s: give each a unique name", job.Shown(source.Path), quoted(name))
+			return nil, param.Errorf(param.Invalid, "%s: two columns are named %s: give each a unique name", source.Path, quoted(name))
 		}
 	}
 	if p.Progress == nil {
@@ -162,7 +162,7 @@ func (p Profiler) Profile(ctx context.Context, source datashard.Source, options 
 // checkLabel rejects a label that is not a column.
 func (p Profiler) checkLabel(source datashard.Source, d *datashard.Scanner) error {
 	if names := d.Schema().Columns(); p.Label != "" && !d.Schema().Sparse() && !slices.Contains(names, p.Label) {
-		return unknownLabel(job.Shown(source.Path), p.Label, names)
+		return unknownLabel(source.Path.String(), p.Label, names)
 	}
 	return nil
 }

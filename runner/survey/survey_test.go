@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"parley/datashard"
+	"parley/internal/job"
 	"parley/internal/param"
 )
 
@@ -33,7 +34,7 @@ func tryTake(t testing.TB, format, text string, columns ...string) (*Survey, err
 	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	return new(Profiler).Profile(context.Background(), datashard.Source{Path: path, Format: format, Columns: columns},
+	return new(Profiler).Profile(context.Background(), datashard.Source{Path: job.Location(path), Format: format, Columns: columns},
 		datashard.Options{CacheBytes: 1 << 20})
 }
 
@@ -210,7 +211,7 @@ func TestErrors(t *testing.T) {
 	if _, err := tryTake(t, "libsvm", "1 1:1\n", "a", "b"); param.KindOf(err) != param.Invalid || !strings.Contains(err.Error(), "column names apply only to") {
 		t.Errorf("columns of libsvm: %v", err)
 	}
-	if _, err := new(Profiler).Profile(context.Background(), datashard.Source{Path: filepath.Join(t.TempDir(), "none.csv"), Format: "csv"},
+	if _, err := new(Profiler).Profile(context.Background(), datashard.Source{Path: job.Location(filepath.Join(t.TempDir(), "none.csv")), Format: "csv"},
 		datashard.Options{}); param.KindOf(err) != param.Invalid {
 		t.Errorf("missing file: %v", err)
 	}
@@ -238,7 +239,7 @@ func TestFolderKeysAreNoLabels(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s, err := new(Profiler).Profile(t.Context(), datashard.Source{Path: dir, Format: "csv"}, datashard.Options{})
+	s, err := new(Profiler).Profile(t.Context(), datashard.Source{Path: job.Location(dir), Format: "csv"}, datashard.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

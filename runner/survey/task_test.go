@@ -27,7 +27,7 @@ func draftOfFile(t *testing.T, name, text string, task Task, overrides ...string
 	if strings.HasSuffix(name, ".csv") {
 		p.Label = "y"
 	}
-	s, err := p.Profile(t.Context(), datashard.Source{Path: path}, datashard.Options{})
+	s, err := p.Profile(t.Context(), datashard.Source{Path: job.Location(path)}, datashard.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -43,7 +43,7 @@ func (s *Survey) CheckTestLabel(ctx context.Context, test datashard.Source, opti
 		if names := d.Schema().Columns(); !d.Schema().Sparse() && !slices.Contains(names, label) {
 			return param.Errorf(param.Invalid, "%s: the test data has no column %s, which is the label. If its rows "+
 				"have no labels, train without it, and then run: parley predict OUTPUT %[1]s",
-				job.Shown(test.Path), quoted(label))
+				test.Path, quoted(label))
 		}
 	}
 	return nil

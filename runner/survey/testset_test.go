@@ -23,7 +23,7 @@ func dated(t *testing.T, label string, first, end, step int) datashard.Source {
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return datashard.Source{Path: path, Format: "csv"}
+	return datashard.Source{Path: job.Location(path), Format: "csv"}
 }
 
 func TestDatesOfTheTestDataDecideTheSplit(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	"parley/datashard"
+	"parley/internal/job"
 )
 
 // TestTypedFiles looks at Parquet files without rows, and with columns of types that are not
@@ -28,7 +29,7 @@ func TestTypedFiles(t *testing.T) {
 		if err := parquet.WriteFile(path, c.rows); err != nil {
 			t.Fatal(err)
 		}
-		s, err := new(Profiler).Profile(t.Context(), datashard.Source{Path: path}, datashard.Options{})
+		s, err := new(Profiler).Profile(t.Context(), datashard.Source{Path: job.Location(path)}, datashard.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -29,7 +29,7 @@ func variantsOf(t *testing.T, header string, row func(i int) string, overrides .
 		lines = append(lines, row(i))
 	}
 	check(os.WriteFile(path, []byte(strings.Join(lines, "\n")), 0o600))
-	s, err := Profiler{Label: "y", Trials: true}.Profile(t.Context(), datashard.Source{Path: path}, datashard.Options{})
+	s, err := Profiler{Label: "y", Trials: true}.Profile(t.Context(), datashard.Source{Path: job.Location(path)}, datashard.Options{})
 	check(err)
 	given, err := job.Given(overrides)
 	check(err)

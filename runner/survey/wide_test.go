@@ -38,8 +38,8 @@ func TestWideTableHasTheDraftOfAFullProfile(t *testing.T) {
 		}
 		text = fmt.Appendf(text, "%d,%d,%d\n", i, r.IntN(300), r.IntN(2))
 	}
-	source := datashard.Source{Path: filepath.Join(t.TempDir(), "wide.csv")}
-	if err := os.WriteFile(source.Path, text, 0o644); err != nil {
+	source := datashard.Source{Path: job.Location(filepath.Join(t.TempDir(), "wide.csv"))}
+	if err := os.WriteFile(source.Path.Full(), text, 0o644); err != nil {
 		t.Fatal(err)
 	}
 	var drafts [2][]string

@@ -7,7 +7,6 @@ import (
 
 	"parley/datashard"
 	"parley/datashard/shardcache"
-	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/report/explain"
 	"parley/predict"
@@ -45,7 +44,7 @@ func (l Loader) follow(m *predict.Scorer) (*follower, error) {
 }
 
 // String returns the location without credentials.
-func (f *follower) String() string { return job.Shown(f.input.Path) }
+func (f *follower) String() string { return f.input.Path.String() }
 
 // retryAfter is how soon files that could not be read are tried again although they have not changed. The cause may have
 // been elsewhere, such as in a network, but reading a large corpus at every check would keep the processors busy.

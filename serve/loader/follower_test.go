@@ -14,6 +14,7 @@ import (
 	"parley/datashard"
 	"parley/datashard/convert"
 	"parley/datashard/shardcache"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/predict/corpus"
 )
@@ -38,7 +39,7 @@ func following(t *testing.T) (f *follower, path string, first *corpus.Snapshot) 
 	if err := os.CopyFS(store.dir, os.DirFS(testdata+"news")); err != nil {
 		t.Fatal(err)
 	}
-	l := Loader{Store: store, Path: "s3://models/news", Corpus: path, Keep: []string{"id"}, Warn: func(text string) { t.Error(text) }}
+	l := Loader{Store: store, Path: "s3://models/news", Corpus: job.Location(path), Keep: []string{"id"}, Warn: func(text string) { t.Error(text) }}
 	m, err := l.Load(t.Context())
 	if err := errors.Join(err, os.RemoveAll(store.dir)); err != nil || store.open != 0 {
 		t.Fatalf("%v, and %d downloads remain", err, store.open)
@@ -83,7 +84,7 @@ func writeParquet(t *testing.T, path, word string) {
 	if err := os.WriteFile(lines, fmt.Appendf(nil, `{"id": %q, "text": %[1]q}`+"\n", word), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	rows, err := datashard.Open(t.Context(), datashard.Source{Path: lines, Format: "jsonl", Unlabeled: true}, datashard.Options{})
+	rows, err := datashard.Open(t.Context(), datashard.Source{Path: job.Location(lines), Format: "jsonl", Unlabeled: true}, datashard.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,7 +105,7 @@ func TestFollowerCachesDecodedFiles(t *testing.T) {
 	}
 	writeParquet(t, dir+"/a.parquet", "moon")
 	writeParquet(t, dir+"/b.parquet", "goal")
-	m, err := Loader{Store: &fakeStore{}, Path: testdata + "news", Corpus: dir, Keep: []string{"id"}, Cache: cache}.Load(t.Context())
+	m, err := Loader{Store: &fakeStore{}, Path: testdata + "news", Corpus: job.Location(dir), Keep: []string{"id"}, Cache: cache}.Load(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

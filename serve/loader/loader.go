@@ -40,15 +40,15 @@ type Store interface {
 // Loader loads the model at one location.
 type Loader struct {
 	Store  Store
-	Path   string            // directory or URL of the model
-	Corpus string            // documents for similarity search with a topic model; empty for none
+	Path   job.Location      // directory or URL of the model
+	Corpus job.Location      // documents for similarity search with a topic model; empty for none
 	Keep   []string          // the columns of Corpus that its hits have, and that filters may use
 	Cache  *shardcache.Cache // for the vectors and the decoded files of Corpus; nil for none
 	Warn   func(string)      // receives warnings about the corpus and RequireData
 
 	// Require is what each version must meet on the labelled rows at RequireData, which are read anew each time.
 	Require     require.List
-	RequireData string
+	RequireData job.Location
 
 	// AllowExec is the consent to running the code of any model that appears at Path. Without it, such a model is refused.
 	AllowExec bool
@@ -57,22 +57,22 @@ type Loader struct {
 }
 
 // String returns the location without credentials.
-func (l Loader) String() string { return job.Shown(l.Path) }
+func (l Loader) String() string { return l.Path.String() }
 
-func (l Loader) isRemote() bool { return strings.Contains(l.Path, "://") }
+func (l Loader) isRemote() bool { return l.Path.IsURL() }
 
 // locate returns where the model is read from. For a published model that is the directory of its version, and not the
 // output's copy of it: a version never changes, so its number always belongs to the files that are loaded. For any other
 // model the number is 0.
 func (l Loader) locate(ctx context.Context) (location string, published int) {
-	location = l.Path
+	location = l.Path.Full()
 	if !l.isRemote() { // a relative path or a link need not show that it leads into an output
 		absolute, err := filepath.Abs(location)
 		if err == nil {
 			location, err = filepath.EvalSymlinks(absolute)
 		}
 		if err != nil { // opening the model reports it
-			return l.Path, 0
+			return l.Path.Full(), 0
 		}
 	}
 	// Resolve returns the path of a version without a final slash, and any other path as it is.
@@ -81,7 +81,7 @@ func (l Loader) locate(ctx context.Context) (location string, published int) {
 		published, _ = artifact.VersionOf(name)
 		return location, published
 	}
-	return l.Path, 0
+	return l.Path.Full(), 0
 }
 
 // Stamp returns a string that changes whenever the model's files or its published number do.
@@ -105,7 +105,7 @@ func (l Loader) Load(ctx context.Context) (m serve.Loaded, err error) {
 	defer done()
 	stamp := predict.Stamp(dir)
 	if m.Model, err = predict.Open(dir); err != nil { // name the URL instead of its temporary directory
-		return m, param.Errorf(param.KindOf(err), "%s", strings.ReplaceAll(err.Error(), dir, job.Shown(location)))
+		return m, param.Errorf(param.KindOf(err), "%s", strings.ReplaceAll(err.Error(), dir, job.Location(location).String()))
 	}
 	model := m.Model
 	defer func() {
@@ -172,7 +172,7 @@ func (l Loader) check(ctx context.Context, m *predict.Scorer) error {
 		}
 	}
 	if err := l.Require.Check(result.Measures()); err != nil {
-		return fmt.Errorf("%s, evaluated on %s: %w", l, job.Shown(l.RequireData), err)
+		return fmt.Errorf("%s, evaluated on %s: %w", l, l.RequireData, err)
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"parley/datashard/connector/objectstore"
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/require"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/storage/checkpoint"
 )
@@ -54,7 +55,7 @@ func TestCorruptModel(t *testing.T) {
 	if err := os.CopyFS(store.dir, os.DirFS(testdata+"homes")); err != nil {
 		t.Fatal(err)
 	}
-	local, remote := Loader{Store: store, Path: store.dir}, Loader{Store: store, Path: "s3://models/homes"}
+	local, remote := Loader{Store: store, Path: job.Location(store.dir)}, Loader{Store: store, Path: "s3://models/homes"}
 	before, _ := local.Stamp(t.Context())
 	if err := os.WriteFile(filepath.Join(store.dir, "params.safetensors"), []byte("corrupt"), 0o644); err != nil {
 		t.Fatal(err)
@@ -66,7 +67,7 @@ func TestCorruptModel(t *testing.T) {
 		t.Errorf("the stamp of a URL is %q", stamp)
 	}
 	_, err := remote.Load(t.Context())
-	if param.KindOf(err) != param.Corrupt || !strings.Contains(err.Error(), remote.Path) || strings.Contains(err.Error(), store.dir) {
+	if param.KindOf(err) != param.Corrupt || !strings.Contains(err.Error(), remote.Path.Full()) || strings.Contains(err.Error(), store.dir) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -77,7 +78,7 @@ func TestRequire(t *testing.T) {
 		t.Fatal(err)
 	}
 	store := &fakeStore{dir: testdata + "homes"}
-	l := Loader{Store: store, Path: "s3://models/homes", Require: require.List{{Metric: "mae", Operator: "<", Bound: 2}}, RequireData: rows, Warn: func(text string) { t.Error(text) }}
+	l := Loader{Store: store, Path: "s3://models/homes", Require: require.List{{Metric: "mae", Operator: "<", Bound: 2}}, RequireData: job.Location(rows), Warn: func(text string) { t.Error(text) }}
 	if _, err := l.Load(t.Context()); err != nil {
 		t.Error(err)
 	}
@@ -106,7 +107,7 @@ func TestPublishedNumber(t *testing.T) {
 	stamps := map[string]string{}
 	expect := func(path, model string, published int) {
 		t.Helper()
-		l := Loader{Store: store, Path: path}
+		l := Loader{Store: store, Path: job.Location(path)}
 		m, err := l.Load(t.Context())
 		if err != nil {
 			t.Fatal(err)

@@ -195,12 +195,12 @@ func (c *caseCluster) submit(output string, resume bool, overrides ...string) {
 	j, err := job.Load(filepath.Join(c.dir, "job.yaml"), append(overrides, "output="+output))
 	succeed(c.t, err)
 	if j.Model.Init != "" {
-		initial, err := warmstart.New(panics.Must(artifact.Open(j.Model.Init)), nil)
+		initial, err := warmstart.New(panics.Must(artifact.Open(j.Model.Init.Full())), nil)
 		succeed(c.t, err)
 		succeed(c.t, initial.Apply(j))
 	}
 	if dir := j.Model.StartFrom; dir != "" {
-		earlier, report := panics.Must(artifact.Open(dir)), panics.Must(artifact.ReadReport(dir))
+		earlier, report := panics.Must(artifact.Open(dir.Full())), panics.Must(artifact.ReadReport(dir.Full()))
 		j.StartingPoint, err = warmstart.StartingPoint(j, method.HooksOf(j), earlier, report)
 		succeed(c.t, err)
 	}

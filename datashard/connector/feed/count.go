@@ -18,7 +18,7 @@ func Count(ctx context.Context, source stream.Source, j *job.Job, from, end stre
 		case err != nil || s.Empty() && s.Last:
 			return rows, err
 		case s.Empty():
-			return rows, param.Errorf(param.Retryable, "%s cannot be read to its end", job.Shown(j.Data.Train.Path))
+			return rows, param.Errorf(param.Retryable, "%s cannot be read to its end", j.Data.Train.Path)
 		}
 		data, err := source.Read(ctx, s)
 		if err != nil {

@@ -165,7 +165,7 @@ func (f *Feed) lazy(e streamjob.Entry) *lazyPart {
 		defer func() { l.panicked = panics.From(recover()) }()
 		if l.part, l.err = f.read(e.Segment); l.err == nil && (l.part.rows != e.Rows || l.part.digest != e.Digest) {
 			l.part.Close()
-			l.part, l.err = nil, param.Errorf(param.Corrupt, "%s: segment %d has other rows than when it was cut: give all trainers the same stream, and do not rewrite it", job.Shown(f.format.job.Data.Train.Path), e.Number)
+			l.part, l.err = nil, param.Errorf(param.Corrupt, "%s: segment %d has other rows than when it was cut: give all trainers the same stream, and do not rewrite it", f.format.job.Data.Train.Path, e.Number)
 		}
 		if l.err != nil { // the next caller tries again
 			f.mu.Lock()
@@ -229,7 +229,7 @@ func ConfigOf(j *job.Job, options datashard.Options) stream.Config {
 	c := stream.Config{Path: s.Path, Format: s.Format, Columns: s.Columns, SkipGone: s.OnGap == "skip", Options: options}
 	c.Exclude = []string{j.Output, j.Run.Checkpoint.To}
 	if j.Data.Test != nil {
-		c.Exclude = append(c.Exclude, j.Data.Test.Path)
+		c.Exclude = append(c.Exclude, j.Data.Test.Path.Full())
 	}
 	return c
 }

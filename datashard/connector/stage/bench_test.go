@@ -9,6 +9,7 @@ import (
 
 	"parley/datashard/connector/store"
 	"parley/datashard/connector/store/postgres/postgrestest"
+	"parley/internal/job"
 )
 
 // BenchmarkPostgres reads a million rows of 10 columns, and lets psql copy them as csv.
@@ -37,7 +38,7 @@ func BenchmarkPostgres(b *testing.B) {
 		for b.Loop() {
 			f, err := NewOutputDir(to, true, 0o600)
 			if err == nil {
-				_, err = Write(b.Context(), store.Request{URL: address, Table: "big", Parts: 4}, f, nil)
+				_, err = Write(b.Context(), store.Request{URL: job.Location(address), Table: "big", Parts: 4}, f, nil)
 			}
 			if err != nil {
 				b.Fatal(err)

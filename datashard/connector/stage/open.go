@@ -34,7 +34,7 @@ var readers = map[string]func(context.Context, store.Request) (store.Table, erro
 
 // Open opens a table of a store.
 func Open(ctx context.Context, r store.Request) (store.Table, error) {
-	scheme, _, _ := strings.Cut(r.URL, "://")
+	scheme, _, _ := strings.Cut(r.URL.Full(), "://")
 	open := readers[scheme]
 	if open == nil {
 		return nil, param.Errorf(param.Invalid, "%s:// is not a supported database", scheme)

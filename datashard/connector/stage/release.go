@@ -33,8 +33,8 @@ func (p Area) Folders(ctx context.Context) (names []string) {
 // FoldersOf returns the names of the directories that a job with pinned tables reads.
 func FoldersOf(j *job.Job) (names []string) {
 	for _, s := range []*job.Source{&j.Data.Train, j.Data.Test} {
-		if s != nil && j.Data.Stage != "" && Wrote(j.Data.Stage, s.Path) {
-			names = append(names, FolderOf(s.Path))
+		if s != nil && j.Data.Stage != "" && Wrote(j.Data.Stage, s.Path.Full()) {
+			names = append(names, FolderOf(s.Path.Full()))
 		}
 	}
 	return names

@@ -13,7 +13,7 @@ import (
 
 // Locate looks up the table of a dataset in its Iceberg catalog.
 func Locate(ctx context.Context, s job.Source) (*plan.TableVersion, error) {
-	path, err := catalog.Find(ctx, s.Catalog, s.Table)
+	path, err := catalog.Find(ctx, s.Catalog.Full(), s.Table)
 	return &plan.TableVersion{Kind: "Iceberg", Records: path}, err
 }
 

@@ -178,7 +178,7 @@ func TestRun(t *testing.T) {
 // TestStoresOfJobs: a job may name all stores that can be read, and no others.
 func TestStoresOfJobs(t *testing.T) {
 	for scheme := range readers {
-		if !job.IsStore(scheme + "://host/x") {
+		if !job.Location(scheme + "://host/x").IsStore() {
 			t.Errorf("jobs cannot name %s://", scheme)
 		}
 	}

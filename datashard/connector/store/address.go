@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/rows/table"
 )
@@ -15,8 +16,8 @@ import (
 // AddressOf returns an address without its possible secrets: the user, the password and the query
 // string. An @ after a question mark may or may not end a password, so only the scheme of such an
 // address is kept.
-func AddressOf(url string) string {
-	scheme, rest, _ := strings.Cut(url, "://")
+func AddressOf(url job.Location) string {
+	scheme, rest, _ := strings.Cut(url.Full(), "://")
 	rest, query, _ := strings.Cut(rest, "?")
 	if strings.Contains(query, "@") {
 		return scheme + "://…"

@@ -3,6 +3,8 @@ package store
 import (
 	"strings"
 	"testing"
+
+	"parley/internal/job"
 )
 
 func TestAddressOf(t *testing.T) {
@@ -14,7 +16,7 @@ func TestAddressOf(t *testing.T) {
 		"mongodb://ann:secret?secret@host/db":  "mongodb://…",
 		"postgres://host/db?password=sec@ret":  "postgres://…",
 	} {
-		if got := AddressOf(url); got != want || strings.Contains(got, "ret") {
+		if got := AddressOf(job.Location(url)); got != want || strings.Contains(got, "ret") {
 			t.Errorf("%s: got %s, want %s", url, got, want)
 		}
 	}

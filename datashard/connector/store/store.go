@@ -7,6 +7,7 @@ import (
 	"context"
 
 	"parley/datashard/format/columnar"
+	"parley/internal/job"
 	"parley/internal/rows/table"
 )
 
@@ -14,7 +15,7 @@ import (
 type Request struct {
 	// URL is the store's address: a scheme such as postgres, a host, and a database. A password in it never appears in
 	// messages.
-	URL string
+	URL job.Location
 	// Table is the name of a table, collection or the like. Query is an alternative to it, in the store's own query
 	// language.
 	Table, Query string

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"parley/internal/job"
 )
 
 // BenchmarkKafka reads the libsvm messages of the topic at the URL PARLEY_BENCH_TOPIC without parsing them:
@@ -19,7 +21,7 @@ func BenchmarkKafka(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
-	source, err := Open(b.Context(), Config{Path: url, Format: "libsvm"})
+	source, err := Open(b.Context(), Config{Path: job.Location(url), Format: "libsvm"})
 	check(err)
 	defer source.Close()
 	end, err := source.Latest(b.Context())

@@ -15,6 +15,7 @@ import (
 	"parley/datashard/connector/lake"
 	"parley/datashard/connector/objectstore"
 	"parley/datashard/format/avro"
+	"parley/internal/job"
 	"parley/internal/param"
 )
 
@@ -116,7 +117,7 @@ func (d *Data) Empty() bool {
 // Start is datashard.Start for these rows. It sets the source's path and format. The caller closes the
 // scanner before the data.
 func (d *Data) Start(ctx context.Context, source datashard.Source, options datashard.Options) (*datashard.Scanner, error) {
-	source.Path, source.Format = d.name, d.format
+	source.Path, source.Format = job.Location(d.name), d.format
 	listing, err := datashard.ListSelection(ctx, source, options, d.files)
 	if err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"parley/datashard/format/columnar"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/rows/table"
 )
@@ -92,7 +93,7 @@ func (d *testTable) compact(from, to int) (vacuum func()) {
 func TestDelta(t *testing.T) {
 	conform(t, func(t *testing.T) fixture {
 		d := newTestTable(t)
-		return fixture{Config{Path: d.path}, d.write, func() { d.compact(0, 10)() }}
+		return fixture{Config{Path: job.Location(d.path)}, d.write, func() { d.compact(0, 10)() }}
 	})
 }
 
@@ -104,7 +105,7 @@ func TestDeltaSnapshotThenAppends(t *testing.T) {
 	vacuum()
 	d.write(0, 5)
 	d.write(5, 10)
-	r := newReader(t, Config{Path: d.path})
+	r := newReader(t, Config{Path: job.Location(d.path)})
 	r.limit.Rows = 1
 	d.compact(0, 10)
 	d.commit("ADD COLUMNS", schemaAction(`,{"name":"more","type":"long"}`))
@@ -126,7 +127,7 @@ func TestDeltaSnapshotThenAppends(t *testing.T) {
 	r.at = r.at.After(s)
 	wantError(t, r.cutError(), param.Invalid, "version 9 (UPDATE) updates or deletes rows", "on_gap")
 	d.write(14, 16)
-	r.source = open(t, Config{Path: d.path, SkipGone: true})
+	r.source = open(t, Config{Path: job.Location(d.path), SkipGone: true})
 	wantIDs(t, r.drain(nil), 14, 16)
 	if last := r.segments[len(r.segments)-1]; len(last.Skipped) != 1 {
 		t.Errorf("the skipped commit is not reported: %+v", last)
@@ -135,7 +136,7 @@ func TestDeltaSnapshotThenAppends(t *testing.T) {
 
 func TestDeltaCleanedUpAndRecreated(t *testing.T) {
 	d := newTestTable(t)
-	r := newReader(t, Config{Path: d.path})
+	r := newReader(t, Config{Path: job.Location(d.path)})
 	d.write(0, 2)
 	wantIDs(t, r.drain(nil), 0, 2)
 	d.write(2, 4)
@@ -144,7 +145,7 @@ func TestDeltaCleanedUpAndRecreated(t *testing.T) {
 	_, err := r.source.Read(t.Context(), must(r.source.Cut(t.Context(), r.at, nil, r.limit))(t))
 	wantError(t, err, param.Invalid, "of version 2 is missing, so VACUUM")
 	strict := r.source
-	r.source = open(t, Config{Path: d.path, SkipGone: true})
+	r.source = open(t, Config{Path: job.Location(d.path), SkipGone: true})
 	if wantIDs(t, r.drain(nil), 4, 6); len(r.segments[1].Skipped) != 2 {
 		t.Errorf("%+v", r.segments)
 	}

@@ -42,15 +42,15 @@ type directory struct {
 }
 
 func openDirectory(c Config) (Source, error) {
-	scheme, _ := lake.Scheme(c.Path)
-	d := &directory{Config: c, pattern: c.Path, remote: scheme != "", keep: recentFiles, now: time.Now}
-	glob := strings.IndexAny(c.Path, "*?[")
+	scheme, _ := lake.Scheme(c.Path.Full())
+	d := &directory{Config: c, pattern: c.Path.Full(), remote: scheme != "", keep: recentFiles, now: time.Now}
+	glob := strings.IndexAny(c.Path.Full(), "*?[")
 	if d.remote && (c.Options.Remote == nil || strings.HasPrefix(scheme, "http")) {
 		return nil, param.Errorf(param.Invalid, "%s URLs cannot be read as a stream: give a directory, a Delta table, or a kafka:// or kinesis:// URL", scheme)
 	}
 	if !d.remote {
-		d.pattern = filepath.Clean(c.Path)
-		switch info, err := os.Stat(c.Path); {
+		d.pattern = filepath.Clean(c.Path.Full())
+		switch info, err := os.Stat(c.Path.Full()); {
 		case err == nil && info.IsDir():
 			glob = -1
 		case err == nil:

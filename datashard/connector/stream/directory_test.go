@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/datashard/location"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/storage/permit"
 )
@@ -51,7 +52,7 @@ func (d *testDir) appendAt(name, text string, at time.Time) {
 }
 
 func (d *testDir) reader(c Config) *reader {
-	c.Path = filepath.Join(d.path, c.Path)
+	c.Path = job.Location(filepath.Join(d.path, c.Path.Full()))
 	r := newReader(d.t, c)
 	r.source.(*directory).now = func() time.Time { return d.now }
 	return r
@@ -92,7 +93,7 @@ func TestDirectory(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			conform(t, func(t *testing.T) fixture {
 				d := newTestDir(t)
-				return fixture{Config{Path: d.path}, func(from, to int) { write(d, from, to) }, func() {
+				return fixture{Config{Path: job.Location(d.path)}, func(from, to int) { write(d, from, to) }, func() {
 					d.check(os.RemoveAll(d.path))
 					d.check(os.Mkdir(d.path, 0o755))
 				}}
@@ -241,11 +242,11 @@ func TestGlobAndPermit(t *testing.T) {
 	d.append("x/b1.csv", "9,1\n")
 	wantIDs(t, r.drain(nil), 0, 2)
 
-	c := Config{Path: d.path}
+	c := Config{Path: job.Location(d.path)}
 	c.Options.Permit = &permit.Policy{Reads: []string{t.TempDir()}}
 	_, err := Open(t.Context(), c)
 	wantError(t, err, param.Invalid, d.path)
-	_, err = Open(t.Context(), Config{Path: d.path + "/none"})
+	_, err = Open(t.Context(), Config{Path: job.Location(d.path + "/none")})
 	wantError(t, err, param.Invalid, "no such file or directory")
 }
 

@@ -104,7 +104,7 @@ func (c *directoryCut) run(ctx context.Context, from Position, until *Position) 
 
 // begin lists the files, and maps the offsets of the positions from and until to the files' current names.
 func (c *directoryCut) begin(ctx context.Context, from Position, until *Position) error {
-	err := decodeState(&c.old, from.State, c.Path)
+	err := decodeState(&c.old, from.State, c.Path.String())
 	if err == nil {
 		c.files, err = c.list(ctx)
 	}
@@ -133,11 +133,11 @@ func (c *directoryCut) begin(ctx context.Context, from Position, until *Position
 		return err
 	}
 	c.ends, _, err = c.follow(ctx, until.Offsets)
-	return cmp.Or(err, decodeState(&c.ended, until.State, c.Path))
+	return cmp.Or(err, decodeState(&c.ended, until.State, c.Path.String()))
 }
 
 func (c *directoryCut) skip(name string, at Offset, why string) {
-	c.segment.Skipped = append(c.segment.Skipped, *gone(c.Path, name, at.At, "", "%s: %s", c.root+name, why))
+	c.segment.Skipped = append(c.segment.Skipped, *gone(c.Path.String(), name, at.At, "", "%s: %s", c.root+name, why))
 }
 
 // recordMoves adds the changes of the position that bring no rows, such as renamed files, to the segment: as empty

@@ -14,7 +14,7 @@ import (
 )
 
 func (d *directory) Read(ctx context.Context, s Segment) (*Data, error) {
-	data := &Data{name: d.Path, format: d.Format, files: datashard.Selection{Root: d.root}}
+	data := &Data{name: d.Path.Full(), format: d.Format, files: datashard.Selection{Root: d.root}}
 	data.Warnings = d.warnings()
 	for _, r := range s.Ranges {
 		if r.From.At == r.To.At {
@@ -25,7 +25,7 @@ func (d *directory) Read(ctx context.Context, s Segment) (*Data, error) {
 			err = d.readRange(ctx, data, r)
 		}
 		if errors.Is(err, fs.ErrNotExist) {
-			err = gone(d.Path, r.Partition, r.From.At, "", "%s: was removed before its bytes %d to %d were learned: "+
+			err = gone(d.Path.String(), r.Partition, r.From.At, "", "%s: was removed before its bytes %d to %d were learned: "+
 				"restore it, and keep files until a model with their rows is published", d.root+r.Partition, r.From.At, r.To.At)
 		}
 		if err != nil {

@@ -40,7 +40,7 @@ type kafkaState struct {
 }
 
 func openKafka(c Config) (Source, error) {
-	u, err := parseKafkaURL(c.Path)
+	u, err := parseKafkaURL(c.Path.Full())
 	if err != nil {
 		return nil, err
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/storage/permit"
 )
@@ -70,7 +71,7 @@ func (k *testTopic) create() {
 }
 
 func (k *testTopic) config() Config {
-	return Config{Path: "kafka://" + k.address + "/" + k.name, Format: "jsonl", Timeout: time.Minute}
+	return Config{Path: job.Location("kafka://" + k.address + "/" + k.name), Format: "jsonl", Timeout: time.Minute}
 }
 
 func (k *testTopic) writeWith(client *kgo.Client, from, to int) {
@@ -257,7 +258,7 @@ func TestKafkaLogin(t *testing.T) {
 		"kafka://HOST/rows?group=s3cret":           `unknown option "group"`,
 		"kafka://HOST/rows?ca=CA.none":             "the CA certificate",
 	} {
-		c := Config{Path: strings.NewReplacer("HOST", fake.ListenAddrs()[0], "CA", ca).Replace(url), Format: "vw", Timeout: time.Minute, Getenv: func(name string) string { return env[name] }}
+		c := Config{Path: job.Location(strings.NewReplacer("HOST", fake.ListenAddrs()[0], "CA", ca).Replace(url)), Format: "vw", Timeout: time.Minute, Getenv: func(name string) string { return env[name] }}
 		s, err := Open(t.Context(), c)
 		if err == nil {
 			_, err = s.Latest(t.Context())
@@ -278,7 +279,7 @@ func TestPermitLimitsBrokers(t *testing.T) {
 		"kafka://127.0.0.1:1/rows?registry=http://127.0.0.1:2&ca=ca.pem":               false,
 		"kinesis://rows?registry=http://127.0.0.1:2":                                   false,
 	} {
-		c := Config{Path: url, Format: "avro"}
+		c := Config{Path: job.Location(url), Format: "avro"}
 		c.Options.Permit = &permit.Policy{Reads: []string{"kafka://127.0.0.1:1/rows", "http://127.0.0.1:2"}}
 		if s, err := Open(t.Context(), c); err == nil {
 			_ = s.Close()

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"parley/internal/job"
 	"parley/internal/param"
 )
 
@@ -73,7 +74,7 @@ func TestKafkaFindsTheSASLMechanism(t *testing.T) {
 			code := kerr.UnsupportedSaslMechanism.Code
 			return &kmsg.SASLHandshakeResponse{Version: 1, ErrorCode: code, SupportedMechanisms: []string{offered}}, nil, true
 		})
-		_, err := open(t, Config{Path: "kafka://ann:pw@" + fake.ListenAddrs()[0] + "/rows", Format: "vw"}).Latest(t.Context())
+		_, err := open(t, Config{Path: job.Location("kafka://ann:pw@" + fake.ListenAddrs()[0] + "/rows"), Format: "vw"}).Latest(t.Context())
 		if offered == "GSSAPI" {
 			wantError(t, err, param.Invalid, "does not offer this SASL mechanism")
 		} else if err != nil {
@@ -95,7 +96,7 @@ func TestKafkaCAFileImpliesTLS(t *testing.T) {
 	plain := start(kfake.ListenFn(new(strictListener).listen))
 	login := "ann:pw@" + start(kfake.ListenFn(new(strictListener).listen), kfake.EnableSASL(), kfake.Superuser("SCRAM-SHA-512", "ann", "pw"))
 	for url, connects := range map[string]bool{secure: true, plain: true, plain + "?tls=true": false, login: false, login + "?tls=false": true} {
-		k := open(t, Config{Path: "kafka://" + url, Format: "vw", Timeout: time.Minute}).(*kafka)
+		k := open(t, Config{Path: job.Location("kafka://" + url), Format: "vw", Timeout: time.Minute}).(*kafka)
 		_, err := k.metadata(t.Context())
 		if !connects {
 			wantError(t, k.explain(err), param.Retryable, "add ?tls=false")

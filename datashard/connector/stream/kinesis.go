@@ -41,7 +41,7 @@ type kinesisState struct {
 }
 
 func openKinesis(c Config) (Source, error) {
-	m := regexp.MustCompile(`^(kinesis://((?:arn:[a-z-]+:kinesis:([a-z\d-]+):\d{12}:stream/)?[\w.-]+))/?(?:\?(.*))?$`).FindStringSubmatch(c.Path)
+	m := regexp.MustCompile(`^(kinesis://((?:arn:[a-z-]+:kinesis:([a-z\d-]+):\d{12}:stream/)?[\w.-]+))/?(?:\?(.*))?$`).FindStringSubmatch(c.Path.Full())
 	if m == nil {
 		return nil, param.Errorf(param.Invalid, "the Kinesis URL is malformed: write kinesis://STREAM or kinesis://ARN, and give another endpoint in AWS_ENDPOINT_URL_KINESIS")
 	}

@@ -283,11 +283,11 @@ func TestKinesisByARN(t *testing.T) {
 	k := newFakeKinesis(t)
 	k.change(func() { k.arn = "arn:aws:kinesis:eu-west-1:123456789012:stream/rows" })
 	c := k.config(t)
-	c.Path = "kinesis://" + k.arn
+	c.Path = job.Location("kinesis://" + k.arn)
 	r := newReader(t, c)
 	k.write(0, 4)
 	wantIDs(t, r.drain(nil), 0, 4)
-	if region := r.source.(*kinesis).region; region != "eu-west-1" || job.Shown(c.Path) != c.Path {
-		t.Errorf("%s is in the region %s", job.Shown(c.Path), region)
+	if region := r.source.(*kinesis).region; region != "eu-west-1" || c.Path.String() != c.Path.Full() {
+		t.Errorf("%s is in the region %s", c.Path, region)
 	}
 }

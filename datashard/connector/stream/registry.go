@@ -16,6 +16,7 @@ import (
 
 	"parley/datashard/connector/store"
 	"parley/datashard/format/avro"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/storage/source"
 )
@@ -38,7 +39,7 @@ func newRegistry(c Config, stream, address string) (*registry, error) {
 	if at, err := url.Parse(address); err != nil || at.Host == "" || at.Scheme != "http" && at.Scheme != "https" {
 		return nil, param.Errorf(param.Invalid, "%s: Avro messages need the URL of a schema registry: add ?registry=https://HOST:8081 to the path, or set SCHEMA_REGISTRY_URL", stream)
 	}
-	r := &registry{url: strings.TrimRight(address, "/"), name: store.AddressOf(address), timeout: c.Timeout}
+	r := &registry{url: strings.TrimRight(address, "/"), name: store.AddressOf(job.Location(address)), timeout: c.Timeout}
 	r.client.Transport = source.NewIdleTimeoutTransport(c.Timeout)
 	r.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return r, nil

@@ -12,6 +12,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"parley/internal/job"
 	"parley/internal/param"
 )
 
@@ -71,7 +72,7 @@ func TestLogRotation(t *testing.T) {
 			random := rand.New(rand.NewPCG(uint64(seed), 0))
 			d := newTestDir(t)
 			d.append("app.csv", "id,y\n0,0\n")
-			r := d.reader(Config{Path: []string{"", "app.csv"}[seed/6%2], Format: "csv"})
+			r := d.reader(Config{Path: job.Location([]string{"", "app.csv"}[seed/6%2]), Format: "csv"})
 			r.drain(nil)
 			rarity := 1 + random.IntN(8)
 			step := func() {

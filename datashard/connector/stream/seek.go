@@ -167,14 +167,14 @@ func (d *directory) seekOffsets(ctx context.Context, files []listedFile, offsets
 			return p, unreadable(err)
 		}
 		if malformed != nil || m.at != at {
-			return p, badStart(d.Path, "%s cannot be read from byte %s: give the end of a row or of the file, such as %d",
+			return p, badStart(d.Path.String(), "%s cannot be read from byte %s: give the end of a row or of the file, such as %d",
 				f.Name, text, m.at)
 		}
 		p.Offsets[f.Name] = m.offset()
 	}
 	for _, name := range slices.Sorted(maps.Keys(offsets)) {
 		if _, found := p.Offsets[name]; !found {
-			return p, badStart(d.Path, "there is no data file %q: give its path below the directory, or leave it out", name)
+			return p, badStart(d.Path.String(), "there is no data file %q: give its path below the directory, or leave it out", name)
 		}
 	}
 	old.index(files, d.remote)

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/stream/segment"
 )
@@ -45,8 +46,8 @@ func TestSeekTime(t *testing.T) {
 	}
 	for clock, f := range map[*time.Time]fixture{
 		&k.now:      {config: k.config(t), write: k.write},
-		&table.now:  {config: Config{Path: table.path}, write: table.write},
-		&local.now:  {config: Config{Path: local.path}, write: files(local)},
+		&table.now:  {config: Config{Path: job.Location(table.path)}, write: table.write},
+		&local.now:  {config: Config{Path: job.Location(local.path)}, write: files(local)},
 		&remote.now: {config: bucket(remote.path).config(), write: files(remote)},
 	} {
 		f.write(0, 30)

@@ -27,6 +27,7 @@ import (
 
 	"parley/datashard"
 	"parley/datashard/connector/lake/delta"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/stream/segment"
 )
@@ -61,7 +62,7 @@ func (l Limit) withDefaults() Limit {
 // Config describes a source.
 type Config struct {
 	// Path is a kafka:// or kinesis:// URL, or the path or URL of a Delta table, a directory or a glob.
-	Path string
+	Path job.Location
 	// Format and Columns are as in datashard.Source.
 	Format  string
 	Columns []string
@@ -84,16 +85,16 @@ func Open(ctx context.Context, c Config) (Source, error) {
 	if c.Getenv == nil {
 		c.Getenv = os.Getenv
 	}
-	if err := c.Options.Permit.Read(c.Path); err != nil {
+	if err := c.Options.Permit.Read(c.Path.Full()); err != nil {
 		return nil, err
 	}
 	switch {
-	case strings.HasPrefix(c.Path, "kafka://"):
+	case strings.HasPrefix(c.Path.Full(), "kafka://"):
 		return openKafka(c)
-	case strings.HasPrefix(c.Path, "kinesis://"):
+	case strings.HasPrefix(c.Path.Full(), "kinesis://"):
 		return openKinesis(c)
 	}
-	table, kind, err := datashard.TableAt(ctx, c.Path, c.Options)
+	table, kind, err := datashard.TableAt(ctx, c.Path.Full(), c.Options)
 	switch {
 	case err != nil:
 		return nil, err

@@ -131,7 +131,7 @@ func Fetch(ctx context.Context, url string, open func(string) (checkpoint.Store,
 		return e, nil, err
 	}
 	if o.modelFile(ctx, dir) == nil {
-		return e, nil, param.Errorf(param.Invalid, "%s: %w", job.Shown(url), artifact.ErrNoModel)
+		return e, nil, param.Errorf(param.Invalid, "%s: %w", job.Location(url), artifact.ErrNoModel)
 	}
 	if dir == artifact.ModelDir {
 		return o.fetch(ctx, dir, ".")

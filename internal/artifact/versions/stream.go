@@ -20,7 +20,7 @@ func (o *Output) CheckUnused(ctx context.Context, checkpoints string) error {
 	if err != nil {
 		return fmt.Errorf("output: %w", err)
 	}
-	if shown := job.Shown(o.path); list.Current() > 0 {
+	if shown := job.Location(o.path).String(); list.Current() > 0 {
 		return param.Errorf(param.Invalid, "%s has published versions, but %s has no checkpoint with their offsets and optimizer state: restore the checkpoints, return to a version with parley model rollback, or train with --force to start from scratch", shown, checkpoints)
 	} else if f, err := o.store.Open(ctx, artifact.ModelDir+"/"+artifact.ModelFile); err == nil {
 		_ = f.Close() // read only
@@ -88,7 +88,7 @@ func (o *Output) numberOf(ctx context.Context, r *artifact.Report, list artifact
 	case newest.Stream == nil: // a batch job has published it, or it was promoted
 	case len(newest.Stream.Rollbacks) > 0 && newest.Stream.Began.After(r.Stream.Began):
 		return 0, param.Errorf(param.Denied, "%s was rolled back while this job was running: run the job again to continue from version %d",
-			job.Shown(o.path), last)
+			job.Location(o.path), last)
 	case !newest.Stream.Began.Equal(r.Stream.Began):
 	case newest.Rows > r.Rows:
 		return 0, nil

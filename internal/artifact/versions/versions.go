@@ -50,7 +50,7 @@ func Open(path string, open func(path string) (checkpoint.Store, error)) (*Outpu
 }
 
 // String returns the path of the output, without secrets.
-func (o *Output) String() string { return job.Shown(o.path) }
+func (o *Output) String() string { return job.Location(o.path).String() }
 
 func (o *Output) local() bool { return !strings.Contains(o.path, "://") }
 

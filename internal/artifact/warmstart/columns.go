@@ -14,14 +14,14 @@ import (
 // OpenPinned opens and verifies an earlier model that a job refers to, such as that of model.start_from. dir is a local
 // copy of the path or URL name. The error is param.Invalid unless the model has the hash pinned, which the submitting
 // command has recorded.
-func OpenPinned(dir, name, pinned string) (*artifact.Model, error) {
+func OpenPinned(dir string, name job.Location, pinned string) (*artifact.Model, error) {
 	m, err := artifact.VerifyPresent(dir, func(string) {}) // only files that prediction does not need may be missing
 	if err != nil {
 		return nil, err
 	}
 	if m.SHA256() != pinned {
 		return nil, param.Errorf(param.Invalid, "%s now has the model %.12s, but the job has begun with %.12s: "+
-			"start the job again with parley train", job.Shown(name), m.SHA256(), pinned)
+			"start the job again with parley train", name, m.SHA256(), pinned)
 	}
 	return m, nil
 }

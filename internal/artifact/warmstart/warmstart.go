@@ -66,7 +66,7 @@ func packEarlier(m *artifact.Model, report *artifact.Report) (string, error) {
 	}
 	if earlier, err := m.MadeBy(); err == nil && report != nil && report.Window != nil {
 		w := report.Window
-		e.Partitions = &feature.Partitions{Path: earlier.Data.Train.Path, Key: w.Key, First: w.First, Last: w.Last}
+		e.Partitions = &feature.Partitions{Path: earlier.Data.Train.Path.String(), Key: w.Key, First: w.First, Last: w.Last}
 	}
 	packed, err := e.Pack()
 	if err != nil || len(packed) <= job.MaxEarlier {
@@ -128,7 +128,7 @@ func adopt(m *artifact.Model, j *job.Job) error {
 	if len(is.Read) == 0 || was.Rules.Has(compat.TypeInference) { // version 1 has no data.read
 		is.Rules = was.Rules // other rules would give different columns
 	}
-	return checkFeatures(name, was.Features, is.Features)
+	return checkFeatures(name.String(), was.Features, is.Features)
 }
 
 // continueText copies the analyzer and the stop words of the model (was) to the job (is), where the two may differ only

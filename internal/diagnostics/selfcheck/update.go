@@ -40,7 +40,7 @@ func CheckWarmStart(p *plan.Plan) error {
 
 // sharePartitions reports whether a job's window overlaps the partitions of an earlier model. Either may be nil.
 func sharePartitions(earlier *feature.Partitions, j *job.Job, w *plan.Window) bool {
-	if earlier == nil || w == nil || earlier.Key != w.Key || earlier.Path != job.Shown(j.Data.Train.Path) {
+	if earlier == nil || w == nil || earlier.Key != w.Key || earlier.Path != j.Data.Train.Path.String() {
 		return false
 	}
 	return !partition.Before(earlier.Last, w.First, earlier.First, w.Last) &&

@@ -26,7 +26,7 @@ func open(t *testing.T, text string, spec fitting.Spec) *datashard.Scanner {
 	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	d, err := datashard.Open(t.Context(), datashard.Source{Path: path, Format: "csv", Spec: spec}, datashard.Options{})
+	d, err := datashard.Open(t.Context(), datashard.Source{Path: job.Location(path), Format: "csv", Spec: spec}, datashard.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -182,8 +182,8 @@ func TestVocabulary(t *testing.T) {
 	spec := fitting.Spec{}
 	words := func(list string) *datashard.Scanner {
 		dir := t.TempDir()
-		source := datashard.Source{Path: filepath.Join(dir, "docword.txt"), Format: "uci-bow", Vocab: filepath.Join(dir, "vocab.txt"), Spec: spec}
-		for path, text := range map[string]string{source.Path: "1\n2\n1\n1 2 3\n", source.Vocab: list} {
+		source := datashard.Source{Path: job.Location(filepath.Join(dir, "docword.txt")), Format: "uci-bow", Vocab: job.Location(filepath.Join(dir, "vocab.txt")), Spec: spec}
+		for path, text := range map[string]string{source.Path.Full(): "1\n2\n1\n1 2 3\n", source.Vocab.Full(): list} {
 			if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 				t.Fatal(err)
 			}

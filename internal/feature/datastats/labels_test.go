@@ -35,7 +35,7 @@ func describe(t *testing.T, format, text string, spec fitting.Spec, like *descri
 	if spec.JSON = format == "jsonl"; format != "libsvm" && spec.Rules == 0 {
 		spec.Rules = job.Rules
 	}
-	d, err := datashard.Open(t.Context(), datashard.Source{Path: path, Format: format, Spec: spec}, datashard.Options{})
+	d, err := datashard.Open(t.Context(), datashard.Source{Path: job.Location(path), Format: format, Spec: spec}, datashard.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"parley/datashard"
 	"parley/internal/feature/fitting"
+	"parley/internal/job"
 	"parley/internal/plan"
 )
 
@@ -35,8 +36,8 @@ func manifestOfSource(t *testing.T, source datashard.Source) (*plan.Manifest, er
 // TestHeldClassesOfLabelsFile: the rows that are held out are counted for the classes that a file of labels names.
 func TestHeldClassesOfLabelsFile(t *testing.T) {
 	m, err := manifestOfSource(t, datashard.Source{
-		Path:   fileOf(t, "a.mtx", "%%MatrixMarket matrix array real general\n200 1\n"+strings.Repeat("1\n", 200)),
-		Labels: fileOf(t, "labels.txt", strings.Repeat("ham\nspam\n", 100)),
+		Path:   job.Location(fileOf(t, "a.mtx", "%%MatrixMarket matrix array real general\n200 1\n"+strings.Repeat("1\n", 200))),
+		Labels: job.Location(fileOf(t, "labels.txt", strings.Repeat("ham\nspam\n", 100))),
 		Spec:   fitting.Spec{Holdout: 0.2, FitsTrainingRows: true, Scale: 2, Target: fitting.ForClasses},
 	})
 	if err != nil || len(m.Labels) != 2 {
@@ -59,7 +60,7 @@ func TestVocabularyOfLibsvm(t *testing.T) {
 		"1 1:4\n2 1:1 2:3\n":     false,
 		"0 1:1 4:4\n":            false,
 	} {
-		m, err := manifestOfSource(t, datashard.Source{Path: fileOf(t, "a.svm", text), Vocab: dictionary})
+		m, err := manifestOfSource(t, datashard.Source{Path: job.Location(fileOf(t, "a.svm", text)), Vocab: job.Location(dictionary)})
 		if fits && (err != nil || m.Columns != 3 || strings.Join(m.Names, "") != "bca") || !fits && err == nil {
 			t.Errorf("%q: %+v, %v", text, m, err)
 		}

@@ -49,7 +49,7 @@ func readable(value json.RawMessage) json.RawMessage {
 	d.UseNumber()
 	d.Decode(&x) // flatten has written it
 	if text, ok := x.(string); ok {
-		x = job.Shown(text)
+		x = job.Location(text).String()
 	}
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)

@@ -9,6 +9,7 @@ import (
 
 	"parley/datashard/connector/store"
 	"parley/datashard/connector/store/storetest"
+	"parley/internal/job"
 	"parley/internal/rows/table"
 )
 
@@ -18,7 +19,7 @@ func filled(t *testing.T) (*gateway, store.Request) {
 	for i := 10; i < 100; i++ {
 		g.rows[fmt.Sprint(i)] = map[string]string{"f:x": "1", "f:y": "2"}
 	}
-	return g, store.Request{URL: g.address(), Table: "t"}
+	return g, store.Request{URL: job.Location(g.address()), Table: "t"}
 }
 
 // TestScannerEndsEarly: the gateway answers a failed scanner as one that has no more rows.
@@ -58,7 +59,7 @@ func TestFilteredScannerEndsEarly(t *testing.T) {
 }
 
 func TestEmptyTable(t *testing.T) {
-	if got := storetest.Rows(t, opener.Open(t, store.Request{URL: newGateway(t).address(), Table: "t", Parts: 3})); len(got) != 0 {
+	if got := storetest.Rows(t, opener.Open(t, store.Request{URL: job.Location(newGateway(t).address()), Table: "t", Parts: 3})); len(got) != 0 {
 		t.Errorf("got %q", got)
 	}
 }
@@ -80,5 +81,5 @@ func TestTimestampsOfTheFuture(t *testing.T) {
 func TestReadOnlyGateway(t *testing.T) {
 	g, r := filled(t)
 	g.readOnly = true
-	opener.Fails(t, r.URL, map[string]store.Request{"the gateway forbids scanners, as a read-only gateway does: use a gateway without hbase.rest.readonly": r})
+	opener.Fails(t, r.URL.Full(), map[string]store.Request{"the gateway forbids scanners, as a read-only gateway does: use a gateway without hbase.rest.readonly": r})
 }

@@ -54,7 +54,7 @@ type keyRange struct{ start, end []byte }
 // Open asks the gateway for the table. Errors are Invalid if the address, the login or the request
 // is wrong.
 func Open(ctx context.Context, r store.Request) (_ store.Table, err error) {
-	server, err := rest.New(r.URL, gatewayPort)
+	server, err := rest.New(r.URL.Full(), gatewayPort)
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"parley/datashard/connector/store"
 	"parley/datashard/connector/store/storetest"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/rows/table"
 )
@@ -38,7 +39,7 @@ func TestParts(t *testing.T) {
 		want = append(want, fmt.Sprintf("%s|%s|%d|größe", key, city, i))
 	}
 	for parts, got := range []int{1, 1, 2, 3, 3} {
-		x := opener.Open(t, store.Request{URL: g.address(), Table: "t", Parts: parts, Order: "key"})
+		x := opener.Open(t, store.Request{URL: job.Location(g.address()), Table: "t", Parts: parts, Order: "key"})
 		if diff := cmp.Diff(want, storetest.Rows(t, x)); diff != "" || x.Parts() != got {
 			t.Errorf("%d parts instead of %d; -want +got\n%.500s", x.Parts(), got, diff)
 		}
@@ -55,11 +56,11 @@ func TestParts(t *testing.T) {
 func TestSelect(t *testing.T) {
 	g := newGateway(t)
 	g.rows = map[string]map[string]string{"a": {"f:x": "1", "g:y": "2"}, "b": {"g:y": "3"}, "c": {"f:x": "", "g:z": "4"}}
-	x := opener.Open(t, store.Request{URL: g.address(), Table: "t", Select: []string{"f:x"}})
+	x := opener.Open(t, store.Request{URL: job.Location(g.address()), Table: "t", Select: []string{"f:x"}})
 	if got := strings.Join(storetest.Rows(t, x), " "); got != "1 - " || x.Snapshot() == "" {
 		t.Errorf("%q, snapshot %q", got, x.Snapshot())
 	}
-	x = opener.Open(t, store.Request{URL: g.address(), Table: "t", Select: []string{"g:y", "key"}})
+	x = opener.Open(t, store.Request{URL: job.Location(g.address()), Table: "t", Select: []string{"g:y", "key"}})
 	if got := strings.Join(storetest.Rows(t, x), " "); got != "2|a 3|b -|c" || x.Snapshot() != "" {
 		t.Errorf("%q, snapshot %q, but the family g keeps nothing", got, x.Snapshot())
 	}
@@ -68,7 +69,7 @@ func TestSelect(t *testing.T) {
 func TestValuesThatAreNoText(t *testing.T) {
 	g := newGateway(t)
 	g.rows = map[string]map[string]string{"\xffa": {"f:x": "\x00\x00\x00A"}, "b\\": {"f:x": "a\nb"}}
-	if diff := cmp.Diff([]string{"b\\|a\nb", `\xFFa|\x00\x00\x00A`}, storetest.Rows(t, opener.Open(t, store.Request{URL: g.address(), Table: "t"}))); diff != "" {
+	if diff := cmp.Diff([]string{"b\\|a\nb", `\xFFa|\x00\x00\x00A`}, storetest.Rows(t, opener.Open(t, store.Request{URL: job.Location(g.address()), Table: "t"}))); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
 	}
 }
@@ -92,11 +93,11 @@ func TestErrors(t *testing.T) {
 		`query: HBase has no query language: `:                                        {Table: "t", Query: "select 1"},
 		`where: must be an HBase filter in JSON, such as {"type": `:                   {Table: "t", Where: "x > 1"},
 		`the gateway refuses to read the table "t": no such filter`:                   {Table: "t", Where: `{"type": "None"}`},
-		`the column "f:late" first appears in the row "11000", after the 1000 rows from which the columns were inferred: list the columns that you want in select; the others are key, f:x`: {URL: late.address(), Table: "t"},
-		`authentication failed for the user "bob": correct the user and the password`:                                                                                                       {URL: strings.Replace(g.address(), "ann", "bob", 1), Table: "t"},
-		`permission denied for the user "ann": grant read access, or name another user (ann has no rights)`:                                                                                 {URL: strings.Replace(g.address(), "secret", "hush", 1), Table: "t"},
-		`cannot connect: correct the host and port, or start the server (connection refused)`:                                                                                               {URL: "hbase://ann:secret@" + nobody, Table: "t"},
-		`is not an HBase REST gateway, whose default port is 8080`:                                                                                                                          {URL: "hbase://" + other.Listener.Addr().String(), Table: "t"},
+		`the column "f:late" first appears in the row "11000", after the 1000 rows from which the columns were inferred: list the columns that you want in select; the others are key, f:x`: {URL: job.Location(late.address()), Table: "t"},
+		`authentication failed for the user "bob": correct the user and the password`:                                                                                                       {URL: job.Location(strings.Replace(g.address(), "ann", "bob", 1)), Table: "t"},
+		`permission denied for the user "ann": grant read access, or name another user (ann has no rights)`:                                                                                 {URL: job.Location(strings.Replace(g.address(), "secret", "hush", 1)), Table: "t"},
+		`cannot connect: correct the host and port, or start the server (connection refused)`:                                                                                               {URL: job.Location("hbase://ann:secret@" + nobody), Table: "t"},
+		`is not an HBase REST gateway, whose default port is 8080`:                                                                                                                          {URL: job.Location("hbase://" + other.Listener.Addr().String()), Table: "t"},
 		`is not a valid address: write hbase://HOST:8080`:                                                                                                                                   {URL: "hbase://", Table: "t"},
 	})
 }
@@ -107,7 +108,7 @@ func TestCutConnection(t *testing.T) {
 	for i := range 9 {
 		g.rows[fmt.Sprint(i)] = map[string]string{"f:x": "1"}
 	}
-	x := opener.Open(t, store.Request{URL: g.address(), Table: "t"})
+	x := opener.Open(t, store.Request{URL: job.Location(g.address()), Table: "t"})
 	for _, fail := range []func(){func() { g.lose = 1 }, func() { g.cut = true }} {
 		fail()
 		err := x.Read(t.Context(), 0, func(*table.Batch) error { return nil })

@@ -11,6 +11,7 @@ import (
 	"parley/datashard/connector/store"
 	"parley/datashard/connector/store/rest"
 	"parley/datashard/connector/store/storetest"
+	"parley/internal/job"
 	"parley/internal/rows/table"
 )
 
@@ -111,7 +112,7 @@ func TestRealMany(t *testing.T) {
 			rows = nil
 		}
 	}
-	x := opener.Open(t, store.Request{URL: r.address, Table: "many", Order: "key"})
+	x := opener.Open(t, store.Request{URL: job.Location(r.address), Table: "many", Order: "key"})
 	r.put("many", []string{"000007", "f:a", "changed"}, []string{"0000071", "f:a", "late"})
 	r.send(http.MethodDelete, "/many/000009", "")
 	i := 0
@@ -126,7 +127,7 @@ func TestRealMany(t *testing.T) {
 	}); err != nil || i != n || x.Snapshot() == "" {
 		t.Errorf("%d rows, snapshot %q, %v", i, x.Snapshot(), err)
 	}
-	after := storetest.Rows(t, opener.Open(t, store.Request{URL: r.address, Table: "many", Select: []string{"key", "f:a"}}))
+	after := storetest.Rows(t, opener.Open(t, store.Request{URL: job.Location(r.address), Table: "many", Select: []string{"key", "f:a"}}))
 	if len(after) != n || after[7] != "000007|changed" || after[8] != "0000071|late" || after[9] != "000008|8" || after[10] != "000010|-" {
 		t.Errorf("the rows have not changed: %q", after[:min(12, len(after))])
 	}
@@ -147,7 +148,7 @@ func TestRealParts(t *testing.T) {
 	}
 	r.put("split", rows...)
 	for parts := 1; parts < 6; parts++ {
-		x := opener.Open(t, store.Request{URL: r.address, Table: "split", Parts: parts})
+		x := opener.Open(t, store.Request{URL: job.Location(r.address), Table: "split", Parts: parts})
 		got := storetest.Rows(t, x)
 		if len(got) != len(rows) || x.Parts() != min(parts, 4) || x.Snapshot() != "" {
 			t.Fatalf("%d parts of %d, %d rows", x.Parts(), parts, len(got))
@@ -159,7 +160,7 @@ func TestRealParts(t *testing.T) {
 		}
 	}
 	filter := `{"type": "PrefixFilter", "value": "MDAx"}` // 001
-	if got := storetest.Rows(t, opener.Open(t, store.Request{URL: r.address, Table: "split", Where: filter})); len(got) != 10 || got[0] != "0010|10|y" {
+	if got := storetest.Rows(t, opener.Open(t, store.Request{URL: job.Location(r.address), Table: "split", Where: filter})); len(got) != 10 || got[0] != "0010|10|y" {
 		t.Errorf("%s gives %v", filter, got)
 	}
 }
@@ -179,7 +180,7 @@ func TestRealLastKey(t *testing.T) {
 	r.table("edges")
 	check := func(want string) {
 		t.Helper()
-		x := opener.Open(t, store.Request{URL: r.address, Table: "edges"})
+		x := opener.Open(t, store.Request{URL: job.Location(r.address), Table: "edges"})
 		if key, err := x.(*Table).lastKey(t.Context()); string(key) != want || err != nil {
 			t.Errorf("the last key is %q, not %q: %v", key, want, err)
 		}
@@ -199,7 +200,7 @@ func TestRealFutureTimestamps(t *testing.T) {
 	r.table("future")
 	r.put("future", []string{"a", "f:x", "1"})
 	r.send(http.MethodPut, "/future/x", `{"Row": [{"key": "Yg==", "Cell": [{"column": "Zjp4", "timestamp": 1700000000000000, "$": "Mg=="}]}]}`)
-	x := opener.Open(t, store.Request{URL: r.address, Table: "future"})
+	x := opener.Open(t, store.Request{URL: job.Location(r.address), Table: "future"})
 	if got := strings.Join(storetest.Rows(t, x), " "); got != "a|1 b|2" || x.Snapshot() != "" {
 		t.Errorf("%q, snapshot %q", got, x.Snapshot())
 	}

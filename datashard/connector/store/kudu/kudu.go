@@ -61,7 +61,7 @@ var (
 // wrong.
 func Open(ctx context.Context, r store.Request) (store.Table, error) {
 	t := &Table{address: store.AddressOf(r.URL), name: r.Table, order: -1}
-	if err := t.parseAddress(r.URL); err != nil {
+	if err := t.parseAddress(r.URL.Full()); err != nil {
 		return nil, err
 	}
 	switch {

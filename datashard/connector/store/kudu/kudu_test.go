@@ -10,6 +10,7 @@ import (
 
 	"parley/datashard/connector/store"
 	"parley/datashard/connector/store/storetest"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/rows/table"
 )
@@ -30,7 +31,7 @@ func TestParts(t *testing.T) {
 		parts, got int
 		order      string
 	}{{0, 1, ""}, {1, 1, ""}, {2, 2, ""}, {5, 5, ""}, {100, 20, ""}, {1, 1, "id"}, {4, 4, "id"}, {100, 10, "id"}} {
-		x := opener.Open(t, store.Request{URL: "kudu://ann:secret@" + m.address, Table: "t", Select: []string{"id", "name"}, Parts: c.parts, Order: c.order})
+		x := opener.Open(t, store.Request{URL: job.Location("kudu://ann:secret@" + m.address), Table: "t", Select: []string{"id", "name"}, Parts: c.parts, Order: c.order})
 		rows := storetest.Rows(t, x)
 		if c.order == "" {
 			slices.SortFunc(rows, func(a, b string) int { return number(a) - number(b) })
@@ -53,7 +54,7 @@ func number(row string) int {
 // TestSelect: the column of order need not be among the wanted ones.
 func TestSelect(t *testing.T) {
 	m := newMock(t, 8)
-	x := opener.Open(t, store.Request{URL: "kudu://ann:secret@" + m.address, Table: "t", Select: []string{"name"}, Order: "id"})
+	x := opener.Open(t, store.Request{URL: job.Location("kudu://ann:secret@" + m.address), Table: "t", Select: []string{"name"}, Order: "id"})
 	if got := strings.Join(storetest.Rows(t, x), " "); got != "- name name - name name - name" {
 		t.Error(got)
 	}
@@ -62,7 +63,7 @@ func TestSelect(t *testing.T) {
 func TestBusyServersAreAskedAgain(t *testing.T) {
 	m := newMock(t, 8)
 	m.busy = true
-	if rows := storetest.Rows(t, opener.Open(t, store.Request{URL: "kudu://ann:secret@" + m.address, Table: "t", Select: []string{"id"}})); len(rows) != 8 {
+	if rows := storetest.Rows(t, opener.Open(t, store.Request{URL: job.Location("kudu://ann:secret@" + m.address), Table: "t", Select: []string{"id"}})); len(rows) != 8 {
 		t.Errorf("got %v", rows)
 	}
 }
@@ -71,7 +72,7 @@ func TestBusyServersAreAskedAgain(t *testing.T) {
 func TestForgottenScans(t *testing.T) {
 	m := newMock(t, 100)
 	m.forgets = true
-	rows := storetest.Rows(t, opener.Open(t, store.Request{URL: "kudu://ann:secret@" + m.address, Table: "t", Select: []string{"id"}, Order: "id", Parts: 2}))
+	rows := storetest.Rows(t, opener.Open(t, store.Request{URL: job.Location("kudu://ann:secret@" + m.address), Table: "t", Select: []string{"id"}, Order: "id", Parts: 2}))
 	if len(rows) != m.rows || rows[50] != "50" || rows[99] != "99" {
 		t.Errorf("got %v", rows)
 	}
@@ -93,12 +94,12 @@ func TestErrors(t *testing.T) {
 		`query: Kudu has no query language: set table and select`:                                                                                     {Table: "t", Query: "select 1"},
 		`where: filters are not supported for Kudu`:                                                                                                   {Table: "t", Where: "id > 1"},
 		`is not a valid Kudu address: write kudu://MASTER:7051`:                                                                                       {URL: "kudu://ann:secret@host/db?password=secret"},
-		`cannot connect to ` + nobody + `: correct the host and port, or start the server (connection refused)`:                                       {URL: "kudu://ann:secret@" + nobody, Table: "t"},
-		kerberos.address + ` rejected the login: it does not accept authentication by user name. Parley reads Kudu without Kerberos and encryption: `: {URL: address(kerberos), Table: "t"},
-		follower.address + ` is not the leader master: list all masters, separated by commas`:                                                         {URL: address(follower), Table: "t"},
-		web.Listener.Addr().String() + ` is not a Kudu server, whose default port is 7051`:                                                            {URL: "kudu://" + web.Listener.Addr().String(), Table: "t"},
+		`cannot connect to ` + nobody + `: correct the host and port, or start the server (connection refused)`:                                       {URL: job.Location("kudu://ann:secret@" + nobody), Table: "t"},
+		kerberos.address + ` rejected the login: it does not accept authentication by user name. Parley reads Kudu without Kerberos and encryption: `: {URL: job.Location(address(kerberos)), Table: "t"},
+		follower.address + ` is not the leader master: list all masters, separated by commas`:                                                         {URL: job.Location(address(follower)), Table: "t"},
+		web.Listener.Addr().String() + ` is not a Kudu server, whose default port is 7051`:                                                            {URL: job.Location("kudu://" + web.Listener.Addr().String()), Table: "t"},
 	})
-	two := opener.Open(t, store.Request{URL: "kudu://ann:secret@" + follower.address + "," + m.address, Table: "t", Select: []string{"id"}})
+	two := opener.Open(t, store.Request{URL: job.Location("kudu://ann:secret@" + follower.address + "," + m.address), Table: "t", Select: []string{"id"}})
 	if rows := storetest.Rows(t, two); len(rows) != 10 {
 		t.Errorf("got %v", rows)
 	}
@@ -108,7 +109,7 @@ func TestErrors(t *testing.T) {
 func TestCutConnection(t *testing.T) {
 	m := newMock(t, 100)
 	m.cut = true
-	x := opener.Open(t, store.Request{URL: "kudu://ann:secret@" + m.address, Table: "t", Select: []string{"id"}})
+	x := opener.Open(t, store.Request{URL: job.Location("kudu://ann:secret@" + m.address), Table: "t", Select: []string{"id"}})
 	err := x.Read(t.Context(), 0, func(*table.Batch) error { return nil })
 	if want := "kudu://" + m.address + ": the connection to " + m.address + " was lost: the server closed it"; err == nil || err.Error() != want || param.KindOf(err) == param.Invalid {
 		t.Errorf("got %v\nwant %s", err, want)

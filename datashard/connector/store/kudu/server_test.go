@@ -12,6 +12,7 @@ import (
 
 	"parley/datashard/connector/store"
 	"parley/datashard/connector/store/storetest"
+	"parley/internal/job"
 	"parley/internal/rows/table"
 )
 
@@ -26,7 +27,7 @@ func realServer(t testing.TB) string {
 }
 
 func TestRealTypes(t *testing.T) {
-	x := opener.Open(t, store.Request{URL: realServer(t), Table: "types", Order: "k"})
+	x := opener.Open(t, store.Request{URL: job.Location(realServer(t)), Table: "types", Order: "k"})
 	want := []string{
 		"-1|false|-32767|-2.147483647e+09|-9223372036854775807|-0.5|NaN||v-1|00ff|-253402300799000001|-86400000000|-0.05|-999999999999999999|-9999999999999999999999999999.9999999999",
 		"0" + strings.Repeat("|-", 14),
@@ -47,7 +48,7 @@ func TestRealMany(t *testing.T) {
 		parts int
 		order string
 	}{{1, ""}, {3, ""}, {9, ""}, {1, "id"}, {5, "id"}} {
-		x := opener.Open(t, store.Request{URL: realServer(t), Table: "many", Parts: c.parts, Order: c.order})
+		x := opener.Open(t, store.Request{URL: job.Location(realServer(t)), Table: "many", Parts: c.parts, Order: c.order})
 		if x.Parts() != c.parts {
 			t.Errorf("%+v: %d parts", c, x.Parts())
 		}
@@ -96,7 +97,7 @@ func checkRow(b *table.Batch, row, id int) string {
 
 // TestRealSnapshot: rows that are written after a table was opened are not seen.
 func TestRealSnapshot(t *testing.T) {
-	r := store.Request{URL: realServer(t), Table: "changing", Parts: 3, Order: "id"}
+	r := store.Request{URL: job.Location(realServer(t)), Table: "changing", Parts: 3, Order: "id"}
 	x := opener.Open(t, r)
 	before := storetest.Rows(t, x)
 	change := exec.Command("java", "-cp", os.Getenv("PARLEY_TEST_KUDU_CLASSES"), "Kudu", os.Getenv("PARLEY_TEST_KUDU"), "change")
@@ -114,7 +115,7 @@ func TestRealSnapshot(t *testing.T) {
 
 // TestRealPause: the server forgets scans that are not asked for 5 s, as scripts/stores.sh sets it.
 func TestRealPause(t *testing.T) {
-	x := opener.Open(t, store.Request{URL: realServer(t), Table: "many", Parts: 2, Order: "id"})
+	x := opener.Open(t, store.Request{URL: job.Location(realServer(t)), Table: "many", Parts: 2, Order: "id"})
 	rows := 0
 	if err := x.Read(t.Context(), 1, func(b *table.Batch) error {
 		if rows == 0 {
@@ -137,7 +138,7 @@ func TestRealErrors(t *testing.T) {
 
 // BenchmarkRealMany reads a million rows of six columns.
 func BenchmarkRealMany(b *testing.B) {
-	x := opener.Open(b, store.Request{URL: realServer(b), Table: "many"})
+	x := opener.Open(b, store.Request{URL: job.Location(realServer(b)), Table: "many"})
 	rows := 0
 	for b.Loop() {
 		if err := x.Read(b.Context(), 0, func(batch *table.Batch) error { rows += batch.Rows; return nil }); err != nil {

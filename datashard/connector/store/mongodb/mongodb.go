@@ -67,9 +67,9 @@ func Open(ctx context.Context, r store.Request) (_ store.Table, err error) {
 	if err := t.parseRequest(&r); err != nil {
 		return nil, err
 	}
-	at, err := connstring.Parse(r.URL)
+	at, err := connstring.Parse(r.URL.Full())
 	if err == nil {
-		t.client, err = mongo.Connect(options.Client().ApplyURI(r.URL).SetAppName("parley").SetServerSelectionTimeout(connectTimeout).SetConnectTimeout(connectTimeout))
+		t.client, err = mongo.Connect(options.Client().ApplyURI(r.URL.Full()).SetAppName("parley").SetServerSelectionTimeout(connectTimeout).SetConnectTimeout(connectTimeout))
 	}
 	if err != nil {
 		return nil, t.invalid("is not a valid MongoDB address: write mongodb://USER@HOST:27017/DATABASE, and %%40 for an @ in the password")

@@ -16,6 +16,7 @@ import (
 
 	"parley/datashard/connector/store"
 	"parley/datashard/connector/store/storetest"
+	"parley/internal/job"
 )
 
 // realServer returns the address of a real server, a replica set of one member with logins, and a
@@ -84,7 +85,7 @@ func TestRealTypes(t *testing.T) {
 		bson.D{{Key: "_id", Value: "text"}, {Key: "user", Value: nil}, {Key: "x", Value: math.NaN()}, {Key: "d", Value: "mixed"}, {Key: "at", Value: day.Truncate(time.Hour)}},
 		bson.D{{Key: "_id", Value: 7}, {Key: "a.b", Value: 5.0}},
 	)
-	x := opener.Open(t, store.Request{URL: address, Table: "types"})
+	x := opener.Open(t, store.Request{URL: job.Location(address), Table: "types"})
 	want := []string{
 		"7|5" + strings.Repeat("|-", 11),
 		"text|-|-|-|mixed|2024-02-29T01:00:00Z" + strings.Repeat("|-", 7),
@@ -96,7 +97,7 @@ func TestRealTypes(t *testing.T) {
 	if diff := cmp.Diff([]string{"_id", "a.b", "user", "x", "d", "at", "user.name", "user.home.city", "big", "small", "ok", "tags", "raw"}, storetest.Types(x)); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
 	}
-	x = opener.Open(t, store.Request{URL: address, Table: "types", Select: []string{"user.home.city", "a.b"}})
+	x = opener.Open(t, store.Request{URL: job.Location(address), Table: "types", Select: []string{"user.home.city", "a.b"}})
 	if got := strings.Join(storetest.Rows(t, x), " "); got != "-|5 -|- Zürich|-" {
 		t.Error(got)
 	}
@@ -128,7 +129,7 @@ func TestRealMany(t *testing.T) {
 	}
 	for _, r := range []store.Request{{Parts: 1}, {Parts: 4}, {Parts: 7, Order: "_id"}} {
 		fill(t, db, "many", documents...)
-		r.URL, r.Table = address, "many"
+		r.URL, r.Table = job.Location(address), "many"
 		x := opener.Open(t, r)
 		if _, err := db.Collection("many").InsertOne(t.Context(), bson.D{{Key: "_id", Value: -1}, {Key: "late", Value: 1}}); err != nil {
 			t.Fatal(err)
@@ -144,11 +145,11 @@ func TestRealMany(t *testing.T) {
 			t.Errorf("%+v: %d rows in %d parts, snapshot %q", r, len(got), x.Parts(), x.Snapshot())
 		}
 	}
-	x := opener.Open(t, store.Request{URL: address, Table: "many", Select: []string{"n"}, Order: "n", Where: `{"n": {"$lte": 3}}`, Parts: 4})
+	x := opener.Open(t, store.Request{URL: job.Location(address), Table: "many", Select: []string{"n"}, Order: "n", Where: `{"n": {"$lte": 3}}`, Parts: 4})
 	if got := strings.Join(storetest.Rows(t, x), " "); got != "1 2 3" {
 		t.Error(got)
 	}
-	x = opener.Open(t, store.Request{URL: address, Table: "many", Query: `[{"$match": {"n": {"$lte": 20}}}, {"$group": {"_id": "$in.city", "sum": {"$sum": "$n"}}}]`, Order: "_id"})
+	x = opener.Open(t, store.Request{URL: job.Location(address), Table: "many", Query: `[{"$match": {"n": {"$lte": 20}}}, {"$group": {"_id": "$in.city", "sum": {"$sum": "$n"}}}]`, Order: "_id"})
 	if got := storetest.Rows(t, x); len(got) != 20 || got[0] != "Zürich 80|20" {
 		t.Error(got)
 	}
@@ -158,7 +159,7 @@ func TestRealMany(t *testing.T) {
 func TestRealCut(t *testing.T) {
 	address, _ := realServer(t)
 	host := os.Getenv("PARLEY_TEST_MONGODB")
-	opener.Breaks(t, host, store.Request{URL: strings.Replace(address, host, "SERVER", 1), Table: "many", Order: "_id"})
+	opener.Breaks(t, host, store.Request{URL: job.Location(strings.Replace(address, host, "SERVER", 1)), Table: "many", Order: "_id"})
 }
 
 func TestRealErrors(t *testing.T) {
@@ -180,11 +181,11 @@ func TestRealErrors(t *testing.T) {
 		`reading: unknown top level operator: $wrong`:                                      {Table: "twice", Where: `{"$wrong": 1}`},
 		`reading: Unrecognized pipeline stage name: '$wrong'`:                              {Table: "twice", Query: `[{"$wrong": 1}]`},
 		`the field "late" first appears in the document with _id "last", after the 1000 from which the columns were inferred: list the columns that you want in select`: {Table: "late"},
-		`authentication failed: correct the user and the password`:                   {URL: strings.Replace(address, "secret", "hush", 1), Table: "twice"},
-		`reading: permission denied: grant the user read access`:                     {URL: strings.Replace(strings.Replace(address, "root:secret", "poor:poor", 1), "authSource=admin", "authSource=shop", 1), Table: "twice"},
-		`no database given: add /DATABASE after the host; the databases are admin, `: {URL: strings.Replace(address, "/shop", "/", 1), Table: "twice"},
+		`authentication failed: correct the user and the password`:                   {URL: job.Location(strings.Replace(address, "secret", "hush", 1)), Table: "twice"},
+		`reading: permission denied: grant the user read access`:                     {URL: job.Location(strings.Replace(strings.Replace(address, "root:secret", "poor:poor", 1), "authSource=admin", "authSource=shop", 1)), Table: "twice"},
+		`no database given: add /DATABASE after the host; the databases are admin, `: {URL: job.Location(strings.Replace(address, "/shop", "/", 1)), Table: "twice"},
 	})
-	if got := storetest.Rows(t, opener.Open(t, store.Request{URL: address, Table: "late", Select: []string{"late"}})); len(got) != inferenceDocuments+1 || got[inferenceDocuments] != "1" {
+	if got := storetest.Rows(t, opener.Open(t, store.Request{URL: job.Location(address), Table: "late", Select: []string{"late"}})); len(got) != inferenceDocuments+1 || got[inferenceDocuments] != "1" {
 		t.Errorf("%d rows", len(got))
 	}
 }

@@ -52,7 +52,7 @@ type Table struct {
 // Open asks the server for the columns. Errors are Invalid if the address, the login or the
 // request is wrong.
 func Open(ctx context.Context, r store.Request) (_ store.Table, err error) {
-	server, err := rest.New(r.URL, defaultPort(r.URL))
+	server, err := rest.New(r.URL.Full(), defaultPort(r.URL.Full()))
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"parley/datashard/connector/store"
 	"parley/datashard/connector/store/storetest"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/rows/table"
 )
@@ -67,7 +68,7 @@ func TestNodes(t *testing.T) {
 		"match (x:`City`) where x.n > 1 return elementId(x) as `_id`, x.`a``b` as `a``b`, x.`name` as `name`, x.`name` as ` order` order by ` order`": rows(`"_id", "a`+"`"+`b", "name", " order"`,
 			`"4:x:1", 9007199254740993, "größe \"x\"\n\ud83d\ude00", "größe"`, `"4:x:2", null, "b", "b"`, `"4:x:3", [1, "a"], "", null`),
 	})
-	x := opener.Open(t, store.Request{URL: address, Table: "City", Where: "x.n > 1", Order: "name", Parts: 5})
+	x := opener.Open(t, store.Request{URL: job.Location(address), Table: "City", Where: "x.n > 1", Order: "name", Parts: 5})
 	want := []string{"4:x:1|9007199254740993|größe \"x\"\n😀", "4:x:2|-|b", `4:x:3|[1, "a"]|`}
 	if diff := cmp.Diff(want, storetest.Rows(t, x)); diff != "" || x.Parts() != 1 || x.Snapshot() != "" {
 		t.Errorf("%d parts; -want +got\n%s", x.Parts(), diff)
@@ -79,7 +80,7 @@ func TestNodes(t *testing.T) {
 
 func TestQuery(t *testing.T) {
 	address := newServer(t, map[string]string{"explain return 1 as a, 2 as b": rows(`"a", "b"`), "return 1 as a, 2 as b": rows(`"a", "b"`, "1, 2")})
-	if got := storetest.Rows(t, opener.Open(t, store.Request{URL: address, Query: "return 1 as a, 2 as b", Select: []string{"b"}})); !cmp.Equal(got, []string{"2"}) {
+	if got := storetest.Rows(t, opener.Open(t, store.Request{URL: job.Location(address), Query: "return 1 as a, 2 as b", Select: []string{"b"}})); !cmp.Equal(got, []string{"2"}) {
 		t.Errorf("got %q", got)
 	}
 }
@@ -120,9 +121,9 @@ func TestErrors(t *testing.T) {
 		`order: write ORDER BY in the query`:                                                                                         {Query: "return 1", Order: "x"},
 		`query: it has no columns: end it with RETURN`:                                                                               {Query: "create (n)"},
 		`the server rejected the query: wrong: explain wrong`:                                                                        {Query: "wrong"},
-		`authentication failed for the user "ann": correct the user and the password`:                                                {URL: strings.Replace(address, "secret", "hush", 1), Query: "return 1"},
-		`cannot connect: correct the host and port, or start the server (connection refused)`:                                        {URL: "neo4j://ann:secret@" + nobody, Query: "return 1"},
-		`is not a Neo4j HTTP API, whose default port is 7474`:                                                                        {URL: "neo4j://" + other.Listener.Addr().String(), Query: "return 1"},
+		`authentication failed for the user "ann": correct the user and the password`:                                                {URL: job.Location(strings.Replace(address, "secret", "hush", 1)), Query: "return 1"},
+		`cannot connect: correct the host and port, or start the server (connection refused)`:                                        {URL: job.Location("neo4j://ann:secret@" + nobody), Query: "return 1"},
+		`is not a Neo4j HTTP API, whose default port is 7474`:                                                                        {URL: job.Location("neo4j://" + other.Listener.Addr().String()), Query: "return 1"},
 	})
 }
 
@@ -133,9 +134,9 @@ func TestBrokenAnswers(t *testing.T) {
 		"explain late": rows(`"a"`), "late": `{"results": [{"columns": ["a"], "data": [{"row": [1]}]}], "errors": [{"code": "Neo.TransientError.General.OutOfMemory", "message": "no memory"}]}`,
 	})
 	for query, want := range map[string]string{"cut": ": the connection was lost: the server closed it", "late": ": the server rejected the query: no memory"} {
-		x := opener.Open(t, store.Request{URL: address, Query: query})
+		x := opener.Open(t, store.Request{URL: job.Location(address), Query: query})
 		err := x.Read(t.Context(), 0, func(*table.Batch) error { return nil })
-		if want = store.AddressOf(address) + want; err == nil || err.Error() != want || param.KindOf(err) == param.Invalid {
+		if want = store.AddressOf(job.Location(address)) + want; err == nil || err.Error() != want || param.KindOf(err) == param.Invalid {
 			t.Errorf("got %v\nwant %s", err, want)
 		}
 	}
@@ -162,7 +163,7 @@ func TestQueryAPI(t *testing.T) {
 			io.WriteString(w, `{"data": {"fields": ["a", "b"], "values": [[1, "x"], [2, null]]}, "bookmarks": ["b"]}`)
 		}))
 		defer s.Close()
-		x := opener.Open(t, store.Request{URL: "neo4j://" + s.Listener.Addr().String(), Query: "return a, b"})
+		x := opener.Open(t, store.Request{URL: job.Location("neo4j://" + s.Listener.Addr().String()), Query: "return a, b"})
 		if got := storetest.Rows(t, x); !cmp.Equal(got, []string{"1|x", "2|-"}) {
 			t.Errorf("after %d: %q", status, got)
 		}

@@ -16,6 +16,7 @@ import (
 	"parley/datashard/connector/store"
 	"parley/datashard/connector/store/rest"
 	"parley/datashard/connector/store/storetest"
+	"parley/internal/job"
 )
 
 // realServer returns the address of a real server, and a function that runs statements on it.
@@ -55,7 +56,7 @@ func TestRealMany(t *testing.T) {
 	do("call db.awaitIndexes(60)")
 	do("match (x:Many {i: 77}) set x.text = reduce(t = 'é', k in range(1, 19) | t + t)")
 	do("match (a:Many) call (a) { match (b:Many {i: a.i + 1}) create (a)-[:NEXT {i: a.i}]->(b) } in transactions of 10000 rows")
-	x := opener.Open(t, store.Request{URL: address, Table: "Many", Order: "i"})
+	x := opener.Open(t, store.Request{URL: job.Location(address), Table: "Many", Order: "i"})
 	if diff := cmp.Diff([]string{"_id", "big", "city", "day", "half", "i", "odd", "text"}, storetest.Types(x)); diff != "" {
 		t.Fatal(diff)
 	}
@@ -81,7 +82,7 @@ func TestRealMany(t *testing.T) {
 			t.Fatalf("row %d is %.200s\nwant %.200s", i, rest, want)
 		}
 	}
-	edges := storetest.Rows(t, opener.Open(t, store.Request{URL: address, Table: ":NEXT", Select: []string{"i", "_start", "_end"}, Order: "i", Where: "x.i < 50000"}))
+	edges := storetest.Rows(t, opener.Open(t, store.Request{URL: job.Location(address), Table: ":NEXT", Select: []string{"i", "_start", "_end"}, Order: "i", Where: "x.i < 50000"}))
 	if len(edges) != n/2 || len(ids) != n {
 		t.Fatalf("%d edges, %d ids", len(edges), len(ids))
 	}
@@ -96,12 +97,12 @@ func TestRealMany(t *testing.T) {
 func TestRealCut(t *testing.T) {
 	address, _ := realServer(t)
 	_, host, _ := strings.Cut(address, "@")
-	opener.Breaks(t, host, store.Request{URL: strings.Replace(address, host, "SERVER", 1), Table: "Many"})
+	opener.Breaks(t, host, store.Request{URL: job.Location(strings.Replace(address, host, "SERVER", 1)), Table: "Many"})
 }
 
 func TestRealValues(t *testing.T) {
 	address, _ := realServer(t)
-	x := opener.Open(t, store.Request{URL: address, Query: `unwind [1, 2] as i return i, 1e300 as big, null as none, datetime('2024-02-29T01:02:03.004[Europe/Zurich]') as at, [1, 'a'] as list, 'größe, "x" 😀' as text, 0.0 / 0 as nan`})
+	x := opener.Open(t, store.Request{URL: job.Location(address), Query: `unwind [1, 2] as i return i, 1e300 as big, null as none, datetime('2024-02-29T01:02:03.004[Europe/Zurich]') as at, [1, 'a'] as list, 'größe, "x" 😀' as text, 0.0 / 0 as nan`})
 	want := []string{`1|1.0E300|-|2024-02-29T01:02:03.004+01:00|[1,"a"]|größe, "x" 😀|NaN`, `2|1.0E300|-|2024-02-29T01:02:03.004+01:00|[1,"a"]|größe, "x" 😀|NaN`}
 	if diff := cmp.Diff(want, storetest.Rows(t, x)); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
@@ -116,8 +117,8 @@ func TestRealErrors(t *testing.T) {
 		`order: several rows have the same "a", or none, so their order is ambiguous`:   {Table: "Same", Order: "a"},
 		`the server rejected the query: Invalid input `:                                 {Table: "Same", Where: "wrong("},
 		`the server rejected the query: Writing in read access mode not allowed`:        {Query: "match (x:Same) set x.c = 1 return x.c"},
-		`the server rejected the query: `:                                               {URL: address + "/none", Table: "Same"},
-		`authentication failed for the user "neo4j": correct the user and the password`: {URL: strings.Replace(address, "secret123", "hush", 1), Table: "Same"},
+		`the server rejected the query: `:                                               {URL: job.Location(address + "/none"), Table: "Same"},
+		`authentication failed for the user "neo4j": correct the user and the password`: {URL: job.Location(strings.Replace(address, "secret123", "hush", 1)), Table: "Same"},
 	})
 }
 
@@ -132,14 +133,14 @@ func TestRealQueryAPI(t *testing.T) {
 	proxy := httptest.NewServer(mux)
 	defer proxy.Close()
 	aura := strings.Replace(address, host, proxy.Listener.Addr().String(), 1)
-	want := storetest.Rows(t, opener.Open(t, store.Request{URL: address, Table: "Both", Order: "i"}))
-	if diff := cmp.Diff(want, storetest.Rows(t, opener.Open(t, store.Request{URL: aura, Table: "Both", Order: "i"}))); diff != "" || len(want) != 3000 {
+	want := storetest.Rows(t, opener.Open(t, store.Request{URL: job.Location(address), Table: "Both", Order: "i"}))
+	if diff := cmp.Diff(want, storetest.Rows(t, opener.Open(t, store.Request{URL: job.Location(aura), Table: "Both", Order: "i"}))); diff != "" || len(want) != 3000 {
 		t.Errorf("%d rows; -want +got\n%.600s", len(want), diff)
 	}
 	opener.Fails(t, aura, map[string]store.Request{
 		`the server rejected the query: Writing in read access mode not allowed`: {Query: "match (x:Both) set x.c = 1 return x.c"},
 		`the server rejected the query: / by zero`:                               {Query: "unwind range(50000, 0, -1) as i return 1 / i"},
-		`the server rejected the query: `:                                        {URL: aura + "/none", Table: "Both"},
-		`authentication failed for the user "neo4j"`:                             {URL: strings.Replace(aura, "secret123", "hush", 1), Table: "Both"},
+		`the server rejected the query: `:                                        {URL: job.Location(aura + "/none"), Table: "Both"},
+		`authentication failed for the user "neo4j"`:                             {URL: job.Location(strings.Replace(aura, "secret123", "hush", 1)), Table: "Both"},
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"parley/datashard/connector/store"
+	"parley/internal/job"
 )
 
 // askForPassword is a server without TLS that asks for the password in clear text. It returns what it has got.
@@ -41,7 +42,7 @@ func TestPasswordIsNotSentAfterAFallback(t *testing.T) {
 		}
 		got := make(chan string)
 		go func() { got <- askForPassword(l) }()
-		_, err = Open(t.Context(), store.Request{URL: "postgres://ann:secret@" + l.Addr().String() + "/shop?sslmode=" + mode})
+		_, err = Open(t.Context(), store.Request{URL: job.Location("postgres://ann:secret@" + l.Addr().String() + "/shop?sslmode=" + mode)})
 		l.Close()
 		if password := <-got; password != want || err == nil || strings.Contains(err.Error(), "sslmode=disable") != (want == "") {
 			t.Errorf("%s: the server has got %q: %v", mode, password, err)

@@ -60,7 +60,7 @@ type selection struct {
 // Open connects to a server. Errors are Invalid if the address, the login or the request is
 // wrong.
 func Open(ctx context.Context, r store.Request) (_ store.Table, err error) {
-	config, err := pgconn.ParseConfig(r.URL)
+	config, err := pgconn.ParseConfig(r.URL.Full())
 	if err != nil {
 		return nil, param.Errorf(param.Invalid, "%s: is not a valid Postgres address: write postgres://USER@HOST:5432/DATABASE", store.AddressOf(r.URL))
 	}

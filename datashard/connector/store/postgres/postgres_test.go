@@ -12,6 +12,7 @@ import (
 	"parley/datashard/connector/store"
 	"parley/datashard/connector/store/postgres/postgrestest"
 	"parley/datashard/connector/store/storetest"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/rows/table"
 )
@@ -22,7 +23,7 @@ func open(t testing.TB, r store.Request) store.Table {
 		t.Skip(postgrestest.Missing)
 	}
 	if r.URL == "" {
-		r.URL = server
+		r.URL = job.Location(server)
 	}
 	table, err := Open(t.Context(), r)
 	if err != nil {
@@ -110,8 +111,8 @@ func TestVersion(t *testing.T) {
 		t.Errorf("%q and %q should be the same", first, again)
 	}
 	for _, r := range []store.Request{
-		{Table: "steady", URL: server + "?options=-csearch_path%3Dother"},
-		{Table: "steady", URL: strings.Replace(server, "parley:secret", "Ann-Lee:lee", 1)},
+		{Table: "steady", URL: job.Location(server + "?options=-csearch_path%3Dother")},
+		{Table: "steady", URL: job.Location(strings.Replace(server, "parley:secret", "Ann-Lee:lee", 1))},
 	} {
 		if other := version(r); other == "" || other == first {
 			t.Errorf("%q should be another one than %q", other, first)
@@ -130,7 +131,7 @@ func TestVersion(t *testing.T) {
 
 func TestErrors(t *testing.T) {
 	do(t, `create table twice (a int, b text); insert into twice values (1, 'x'), (1, 'y'); create role poor login password 'poor'; create table ends (day date); insert into ends values ('infinity')`)
-	at := "postgres://" + store.AddressOf(server)[len("postgres://"):]
+	at := "postgres://" + store.AddressOf(job.Location(server))[len("postgres://"):]
 	for _, c := range []struct {
 		r    store.Request
 		want string
@@ -144,12 +145,12 @@ func TestErrors(t *testing.T) {
 		{store.Request{Table: "twice", Order: "a"}, ": order: several rows have the same a, so their order is ambiguous: name a column with unique values"},
 		{store.Request{Table: "twice", Where: "c = 1"}, `: reading: column "c" does not exist`},
 		{store.Request{Table: "ends"}, `: column "day": a timestamp is infinity, which cannot be stored in a file: replace it, for example with nullif in a query`},
-		{store.Request{URL: strings.Replace(server, "secret", "hush", 1), Table: "twice"}, `: authentication failed for the user parley: give the password in PGPASSWORD or ~/.pgpass (password authentication failed for user "parley")`},
-		{store.Request{URL: strings.Replace(server, "parley:secret", "poor:poor", 1), Table: "twice"}, `: reading: permission denied for table twice`},
-		{store.Request{URL: strings.Replace(server, "/postgres", "/none", 1), Table: "twice"}, `: database "none" does not exist`},
+		{store.Request{URL: job.Location(strings.Replace(server, "secret", "hush", 1)), Table: "twice"}, `: authentication failed for the user parley: give the password in PGPASSWORD or ~/.pgpass (password authentication failed for user "parley")`},
+		{store.Request{URL: job.Location(strings.Replace(server, "parley:secret", "poor:poor", 1)), Table: "twice"}, `: reading: permission denied for table twice`},
+		{store.Request{URL: job.Location(strings.Replace(server, "/postgres", "/none", 1)), Table: "twice"}, `: database "none" does not exist`},
 	} {
 		if c.r.URL == "" {
-			c.r.URL = server
+			c.r.URL = job.Location(server)
 		}
 		x, err := Open(t.Context(), c.r)
 		if err == nil {
@@ -173,7 +174,7 @@ func TestAddresses(t *testing.T) {
 		"postgres://ann:secret@host:x/db?password=secret": "postgres://host:x/db: is not a valid Postgres address: write postgres://USER@HOST:5432/DATABASE",
 		"postgres://ann:secret@" + nobody + "/db":         "postgres://" + nobody + "/db: cannot connect: correct the host and port, or start the server (connection refused)",
 	} {
-		if _, err := Open(t.Context(), store.Request{URL: url, Table: "t"}); err == nil || err.Error() != want {
+		if _, err := Open(t.Context(), store.Request{URL: job.Location(url), Table: "t"}); err == nil || err.Error() != want {
 			t.Errorf("got %v\nwant %s", err, want)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"parley/datashard/connector/store"
 	"parley/datashard/connector/store/postgres/postgrestest"
 	"parley/datashard/connector/store/storetest"
+	"parley/internal/job"
 	"parley/internal/rows/table"
 )
 
@@ -89,7 +90,7 @@ func TestTruncatedBehindFunction(t *testing.T) {
 // numbers makes a table of 2,000 rows, and returns a request for it in four parts.
 func numbers(t *testing.T, name string) store.Request {
 	do(t, "create table "+name+" as select generate_series(1, 2000) as n")
-	return store.Request{URL: server, Table: name, Parts: 4}
+	return store.Request{URL: job.Location(server), Table: name, Parts: 4}
 }
 
 func checkNumbers(t *testing.T, x store.Table) {
@@ -154,7 +155,7 @@ func TestLoadBalancer(t *testing.T) {
 		go func() { io.Copy(to, c); to.Close() }()
 		io.Copy(c, to)
 	})
-	r.URL = strings.Replace(server, hostOf(server), l.Addr().String(), 1) + "?sslmode=disable"
+	r.URL = job.Location(strings.Replace(server, hostOf(server), l.Addr().String(), 1) + "?sslmode=disable")
 	for _, r.Parts = range []int{1, 4} {
 		connections.Store(0)
 		x := open(t, r)
@@ -166,14 +167,14 @@ func TestLoadBalancer(t *testing.T) {
 func TestConnectionLimit(t *testing.T) {
 	r := numbers(t, "limited")
 	do(t, "create role single login password 'one' connection limit 1; grant select on limited to single")
-	r.URL = strings.Replace(server, "parley:secret", "single:one", 1)
+	r.URL = job.Location(strings.Replace(server, "parley:secret", "single:one", 1))
 	checkNumbers(t, open(t, r))
 }
 
 func TestColumnPrivileges(t *testing.T) {
 	r := numbers(t, "partly")
 	do(t, "create role narrow login password 'n'; grant select (n) on partly to narrow")
-	r.URL = strings.Replace(server, "parley:secret", "narrow:n", 1)
+	r.URL = job.Location(strings.Replace(server, "parley:secret", "narrow:n", 1))
 	checkNumbers(t, open(t, r))
 }
 
@@ -184,7 +185,7 @@ func TestVersionOfVolatileRows(t *testing.T) {
 		create extension file_fdw; create server files foreign data wrapper file_fdw; create table mixed (n int) partition by list (n);
 		create foreign table far partition of mixed for values in (1) server files options (filename '/dev/null')`)
 	version := func(name, settings string) string {
-		return open(t, store.Request{URL: server + settings, Table: name}).(*Table).Version()
+		return open(t, store.Request{URL: job.Location(server + settings), Table: name}).(*Table).Version()
 	}
 	for _, name := range []string{"tenants", "mixed"} {
 		if v := version(name, ""); v != "" {
@@ -217,7 +218,7 @@ func TestOrderByNumeric(t *testing.T) {
 
 func TestLatin1(t *testing.T) {
 	do(t, "create database latin encoding 'LATIN1' locale 'C' template template0")
-	r := store.Request{URL: strings.TrimSuffix(server, "postgres") + "latin", Query: "select 'Z' || chr(252) || 'rich' as city", Where: "city = 'Zürich'"}
+	r := store.Request{URL: job.Location(strings.TrimSuffix(server, "postgres") + "latin"), Query: "select 'Z' || chr(252) || 'rich' as city", Where: "city = 'Zürich'"}
 	if got := storetest.Rows(t, open(t, r)); !slices.Equal(got, []string{"Zürich"}) {
 		t.Errorf("got %q", got)
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"parley/datashard/connector/store"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/storage/source"
 )
@@ -39,7 +40,7 @@ type Server struct {
 // New returns the server of an address such as hbase://USER:PASSWORD@HOST:8080. https and schemes
 // that end in +s stand for https.
 func New(address, port string) (*Server, error) {
-	s := &Server{Address: store.AddressOf(address)}
+	s := &Server{Address: store.AddressOf(job.Location(address))}
 	at, err := url.Parse(address)
 	if err != nil || at.Hostname() == "" {
 		scheme, _, _ := strings.Cut(address, "://")

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"parley/datashard/connector/store"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/rows/table"
 )
@@ -84,7 +85,7 @@ func (open Opener) Open(t testing.TB, r store.Request) store.Table {
 func (open Opener) Fails(t *testing.T, address string, requests map[string]store.Request) {
 	t.Helper()
 	for want, r := range requests {
-		r.URL = cmp.Or(r.URL, address)
+		r.URL = cmp.Or(r.URL, job.Location(address))
 		x, err := open(t.Context(), r)
 		if err == nil {
 			err = x.Read(t.Context(), 0, func(*table.Batch) error { return nil })
@@ -145,7 +146,7 @@ func (open Opener) Breaks(t *testing.T, server string, r store.Request) {
 		go func() { io.Copy(to, c); to.Close() }()
 		io.CopyN(c, to, most)
 	})
-	r.URL = strings.Replace(r.URL, "SERVER", l.Addr().String(), 1)
+	r.URL = job.Location(strings.Replace(r.URL.Full(), "SERVER", l.Addr().String(), 1))
 	err := open.Open(t, r).Read(t.Context(), 0, func(*table.Batch) error { return nil })
 	if want := store.AddressOf(r.URL) + ": "; err == nil || param.KindOf(err) == param.Invalid || !strings.HasPrefix(err.Error(), want) || !strings.HasSuffix(err.Error(), "the connection was lost: the server closed it") {
 		t.Errorf("got %v", err)
