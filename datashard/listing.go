@@ -42,7 +42,7 @@ import (
 
 // Listing holds the files of a source and their format. It is immutable. NewScanner takes ownership of its files.
 type Listing struct {
-	source *Source // a copy of the caller's, with the detected format
+	source     *Source             // a copy of the caller's, with the detected format
 	policy     *columnuse.Policy   // decides how the source's columns are read
 	access     *objectstore.Access // opens files and URLs, as options allows
 	options    Options             // with their defaults

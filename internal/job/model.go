@@ -38,8 +38,8 @@ type Model struct {
 	L1 float64 `json:"l1,omitempty" jsonschema:"minimum=0" jsonschema_description:"L1 regularization strength: l1 · ‖w‖₁ is added to the mean loss, for optimizer.kind lbfgs, quasi_newton and ftrl, and for nmf; 0 by default."`
 	// RawPenalty says that the job file gives L1 or L2, which then apply to the parameters for raw rows. A penalty
 	// that is chosen from the data applies to standardized ones.
-	RawPenalty   bool   `json:"raw_penalty,omitempty" jsonschema:"-"`
-	PenalizeBias bool   `json:"penalize_bias" jsonschema:"default=false" jsonschema_description:"Whether the bias (intercept) is regularized too."`
+	RawPenalty   bool     `json:"raw_penalty,omitempty" jsonschema:"-"`
+	PenalizeBias bool     `json:"penalize_bias" jsonschema:"default=false" jsonschema_description:"Whether the bias (intercept) is regularized too."`
 	Init         Location `json:"init,omitempty" affects:"placement" jsonschema:"minLength=1" jsonschema_description:"Warm start: directory or s3:// URL of an earlier model, relative to the job file. The job adds its rows to what that model has learned."`
 	// InitSHA256 is the hash of the parameters of Init, which determine the result. The submitting command sets it.
 	InitSHA256 string `json:"init_sha256,omitempty" jsonschema:"-"`

@@ -24,7 +24,7 @@ type Task struct {
 
 // TaskModel is a model that every trainer of a task reads.
 type TaskModel struct {
-	Path   Location          `json:"path"`   // an absolute path, or an s3:// URL
+	Path   Location        `json:"path"`   // an absolute path, or an s3:// URL
 	Digest string          `json:"digest"` // of its model.json, so that all trainers have the same model
 	Input  json.RawMessage `json:"input"`  // how it reads the rows, besides what the job's source says
 }

@@ -11,7 +11,7 @@ func TestWrote(t *testing.T) {
 	wrote := func(text string) bool {
 		return Wrote(io.NewSectionReader(strings.NewReader(text), 0, int64(len(text))), m)
 	}
-	for _, format := range []string{"liblinear", "npz", "onnx", "csv", "safetensors"} {
+	for _, format := range []string{"liblinear", "npz", "csv", "safetensors"} {
 		if !wrote(write(t, format, m)) {
 			t.Errorf("%s is not recognized", format)
 		}

@@ -44,6 +44,18 @@ func TestCommandsKeepFiles(t *testing.T) {
 	}
 }
 
+// TestExportsReplaceExports: each is recognized by the next one.
+func TestExportsReplaceExports(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	p.write("cars.csv", carRows(100))
+	p.write("cars.yaml", "data: {train: cars.csv, label: y}\nmodel: gbdt\nrun: {epochs: 2}\noutput: out\n")
+	p.ok("train", "cars.yaml")
+	for _, format := range []string{"lightgbm", "sql", "sql --dialect postgres", "onnx", "safetensors", "npz", "npz"} {
+		p.ok(strings.Fields("model export out --out exported --to " + format)...)
+	}
+}
+
 // TestCopiesOfRowsArePrivate: others can read a copy of rows only if they can read the original.
 func TestCopiesOfRowsArePrivate(t *testing.T) {
 	t.Parallel()
