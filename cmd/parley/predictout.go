@@ -134,7 +134,7 @@ func (f *scoreFlags) score(c *cobra.Command, remote *node.Remote, model string, 
 		return nil, fmt.Errorf("--out: %w", err)
 	}
 	if err := f.checkEarlierFile(ctx, scorer); err != nil {
-		return nil, err
+		return nil, cmp.Or(out.Check(ctx), err) // the file of a model must not get the advice to remove it
 	}
 	showsRows := len(f.rows.Keep) > 0 || f.Explain > 0 // explanations name the categories and words of each row
 	f.Private = showsRows && access.ModeOfCopy(f.rows.Path.Full()) == 0o600

@@ -33,7 +33,7 @@ type jobData struct {
 	train, test *datashard.Scanner
 	secondFit   bool                  // of data.refit, which must not share the datasets of the first; set before they are opened
 	tables      [2]*plan.TableVersion // of train and test; nil for plain files
-	staged      sync.Map              // the data.stage of each dataset that is read from staged rows, by its path
+	staged      []stagedFolder        // from which the datasets are read; guarded by mu
 
 	tuning struct {
 		sync.Mutex                 // held while the sample is read, so that it is read once
@@ -141,7 +141,9 @@ func (w *jobData) openDataset(set string, source job.Source, j *job.Job, found *
 		}
 		if stage.Wrote(data.Stage, source.Path.Full()) { // by this node or another one
 			options.Permit = options.Permit.Also(source.Path.Full())
-			w.staged.Store(source.Path, data.Stage)
+			w.mu.Lock()
+			w.staged = append(w.staged, stagedFolder{data.Stage, stage.FolderOf(source.Path.Full())})
+			w.mu.Unlock()
 		}
 		if j.Task != nil {
 			s, err := w.taskSource(j, set == "test", source)
@@ -203,11 +205,18 @@ func (w *jobData) stagingArea(dir string) stage.Area {
 	return stage.Area{Dir: dir, Limit: config.StageLimit, Open: config.Checkpoints, Temp: config.DataDir}
 }
 
-// releaseStaged deletes the staged rows that the job has read, unless a later job can reuse them.
+// stagedFolder is a directory of staged rows in a job's data.stage.
+type stagedFolder struct{ stage, name string }
+
+// releaseStaged deletes the staged rows that the job has read, unless a later job can reuse them. Its work must have
+// stopped.
 func (w *jobData) releaseStaged() {
-	for path, dir := range w.staged.Range {
-		if w.agent.config.Permit.Write(dir.(string)) == nil {
-			w.stagingArea(dir.(string)).Release(w.agent.ctx, stage.FolderOf(path.(string)))
+	w.mu.Lock()
+	folders := w.staged
+	w.mu.Unlock()
+	for _, f := range folders {
+		if w.agent.config.Permit.Write(f.stage) == nil {
+			w.stagingArea(f.stage).Release(w.agent.ctx, f.name)
 		}
 	}
 }

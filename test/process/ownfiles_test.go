@@ -49,7 +49,7 @@ func TestExportsReplaceExports(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	p.write("cars.csv", carRows(100))
-	p.write("cars.yaml", "data: {train: cars.csv, label: y}\nmodel: gbdt\nrun: {epochs: 2}\noutput: out\n")
+	p.write("cars.yaml", "data: {train: cars.csv, label: y}\nmodel: {kind: gbdt, trees: 2}\noutput: out\n")
 	p.ok("train", "cars.yaml")
 	for _, format := range []string{"lightgbm", "sql", "sql --dialect postgres", "onnx", "safetensors", "npz", "npz"} {
 		p.ok(strings.Fields("model export out --out exported --to " + format)...)
