@@ -19,7 +19,7 @@ var beginnings = regexp.MustCompile(`(?s)^(?:` +
 	`|name,[^\n]*\nbias,` + // csv
 	`|\x08.\x12\x06parley` + // onnx, with the name of its producer
 	`|PK\x03\x04\x14\x00\x08\x00\x08\x00\x00\x00\x00\x00.{16}\w+\.npy` + // npz: unlike NumPy's, its entries have no date
-	`|SELECT (?:\* EXCLUDE \(|input\.\*,\n).*_parley_)`) // sql
+	`|SELECT (?:\* EXCLUDE \(|input\.\*,\n).*_parley)`) // sql
 
 // Wrote reports whether a file has the form of an export in any format, of this model or of one like it. It goes by the
 // content, since the exports of earlier releases have no mark.
