@@ -111,14 +111,16 @@ func TestOtherUsersOnlyView(t *testing.T) {
 func TestOtherUsersFetchNoModel(t *testing.T) {
 	needRoot(t)
 	c := (&testCluster{t: t, network: rpc.TCP{}}).start("coordinator,ps,trainer")
-	c.report(jobOf(t, dataset(t, 200), "run.epochs=1"), nil)
-	status, err := c.connect().Status(t.Context(), "")
+	owner := c.connect()
+	id, err := owner.Submit(t.Context(), jobOf(t, dataset(t, 200), "run.epochs=1"), false)
+	noError(t, err)
+	_, err = owner.Follow(t.Context(), id, &recordingWatcher{})
 	noError(t, err)
 	fetch := func(network rpc.TCP) error {
 		conn, err := network.Dial(c.address, rpc.Control)
 		noError(t, err)
 		defer conn.Close()
-		pieces, err := parleyv1.NewModelsClient(conn).Fetch(t.Context(), &parleyv1.FetchRequest{Job: status.GetJobs()[0].GetJob()})
+		pieces, err := parleyv1.NewModelsClient(conn).Fetch(t.Context(), &parleyv1.FetchRequest{Job: id})
 		noError(t, err)
 		_, err = pieces.Recv()
 		return err
