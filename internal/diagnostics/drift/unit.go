@@ -18,6 +18,8 @@ const (
 	minShapeRows = 200
 	// grossFactor is a change of magnitude that counts whatever the shape. It is below the 60 of minutes and seconds.
 	grossFactor = 30
+	// largeFactor is a change of scale that seasons seldom make.
+	largeFactor = 5
 	// leastFactor is the smallest change of scale that counts. It is below the 1.609 of miles and kilometers.
 	leastFactor = 1.5
 	// farWidths is how far all deciles must move, in distances between the outer deciles of the training data.
@@ -98,7 +100,7 @@ func isFiller(value float64, was *deciles, earlier []float64) bool {
 
 // ChangeOfLabels says how a sample of new labels shows that they are broken, or returns "". earlier is a sample of one
 // file of the training data, and isNumber says that the labels are no classes. It sorts both. Real labels follow seasons
-// and sales, so only a single value or another order of magnitude counts.
+// and sales, so only a single value, a large factor or the other sign counts.
 func ChangeOfLabels(labels, earlier []float64, isNumber bool) string {
 	// If so many other labels were to be expected, and were seen in the earlier file, their absence is no chance.
 	const leastExpected, leastSeen = 30, 10
@@ -115,11 +117,16 @@ func ChangeOfLabels(labels, earlier []float64, isNumber bool) string {
 		}
 		return ""
 	}
-	if isNumber && was.varies() && now.varies() &&
-		max(now.magnitude()/was.magnitude(), was.magnitude()/now.magnitude()) >= grossFactor {
-		return describeChange(&was, &now)
+	if !isNumber || !was.varies() || !now.varies() {
+		return ""
 	}
-	return ""
+	factor := max(now.magnitude()/was.magnitude(), was.magnitude()/now.magnitude())
+	isScaled := factor >= largeFactor && min(len(labels), len(earlier)) >= minShapeRows && isRescaled(&was, &now)
+	isNegated := was.low() > 0 && now.high() < 0 || was.high() < 0 && now.low() > 0
+	if factor < grossFactor && !isScaled && (!isNegated || factor >= leastFactor) {
+		return ""
+	}
+	return describeChange(&was, &now)
 }
 
 // isFar reports whether the values have another order of magnitude, or lie far beside the earlier ones.
@@ -143,7 +150,7 @@ func isFar(was, now *deciles) bool {
 // nearer to its earlier value than to the next decile. A large factor is evidence itself, and allows twice that error.
 // A small one must hold for each decile of a positive column, since a windy month stretches a long tail much like a unit.
 func isRescaled(was, now *deciles) bool {
-	const largeFactor, ratioError = 5, 1.15
+	const ratioError = 1.15
 	if !was.varies() {
 		return false
 	}

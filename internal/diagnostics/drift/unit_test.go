@@ -83,7 +83,7 @@ func TestChangeOfLabels(t *testing.T) {
 		return append(make([]float64, rows-positive), slices.Repeat([]float64{1}, positive)...)
 	}
 	amounts := func(factor float64) (all []float64) {
-		for i := range 100 {
+		for i := range 300 {
 			all = append(all, factor*float64(i))
 		}
 		return all
@@ -98,11 +98,14 @@ func TestChangeOfLabels(t *testing.T) {
 		{"zeros for amounts", amounts(1), amounts(0), true, true},
 		{"cents", amounts(1), amounts(100), true, true},
 		{"thousands", amounts(1000), amounts(1), true, true},
+		{"another currency", amounts(1), amounts(7), true, true},
+		{"debits", amounts(1), amounts(-1), true, true},
 		{"a day without fraud", classes(10000, 20), classes(1000, 0), false, false},
 		{"a share that rests on few rows", classes(40, 2), classes(10000, 0), false, false},
 		{"a file for each class", classes(1000, 0), classes(1000, 1000), false, false},
 		{"a calm day", classes(1000, 500), classes(1000, 1), false, false},
-		{"a sale", amounts(1), amounts(8), true, false},
+		{"a sale", amounts(1), amounts(3), true, false},
+		{"losses after profits", amounts(1), amounts(-0.2), true, false},
 		{"other classes", amounts(1), amounts(100), false, false},
 		{"no earlier file", nil, classes(1000, 0), false, false},
 	} {
