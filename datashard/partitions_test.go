@@ -173,6 +173,8 @@ func TestUnfinishedPartitions(t *testing.T) {
 		{"dt=2026-03-03/_temporary/0/task/b.csv", "", "dt=2026-03-03: has files that are still in _temporary"},
 		{"_SUCCESS _temporary/0/task/dt=2026-03-03/b.csv", "", "dt=2026-03-03: has files that are still in _temporary"},
 		{done, "", "dt=2026-03-03: is the only partition without _SUCCESS"},
+		{done + "dt=2026-03-04/b.csv", "", "dt=2026-03-03: is one of the last 2 partitions"},
+		{"dt=2026-03-03/_SUCCESS dt=2026-03-04/_SUCCESS dt=2026-03-04/b.csv", "", ""},
 		{done + "dt=2026-03-03/_temporary/0/b.csv", "dt < '2026-03-03'", ""},
 		{done + "dt=2026-03-03/_temporary/0/b.csv dt=2026-03-03/_SUCCESS", "", ""},
 		{"_SUCCESS _temporary/0/task/dt=2026-03-04/b.csv", "", ""},

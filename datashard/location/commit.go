@@ -20,7 +20,8 @@ func CheckCommitted(files []File, isWindow bool) error {
 	}
 	const advice = "so it may have only a part of its rows: wait for its writer, or leave it out with where"
 	var unmarked []string
-	for _, dir := range slices.Sorted(maps.Keys(byDirectory)) {
+	dirs := slices.Sorted(maps.Keys(byDirectory))
+	for _, dir := range dirs {
 		switch byDirectory[dir] {
 		case datafile.Pending:
 			return param.Errorf(param.Invalid, "%s: has files that are still in %s, and no %s, %s. If it is complete, "+
@@ -35,6 +36,12 @@ func CheckCommitted(files []File, isWindow bool) error {
 	if len(unmarked) == 1 && len(files[0].Partition.Keys) > 0 && (committed > 1 || committed == 1 && isWindow) {
 		return param.Errorf(param.Invalid, "%s: is the only partition without %s, %s. If it is complete, create an "+
 			"empty %[2]s in it", unmarked[0], datafile.Success, advice)
+	}
+	// A writer that catches up has a few partitions open. More are those of another writer, which sets no markers.
+	const mostOpen = 3
+	if n := len(unmarked); 1 < n && n <= min(mostOpen, committed) && len(files[0].Partition.Keys) > 0 && unmarked[0] == dirs[committed] {
+		return param.Errorf(param.Invalid, "%s: is one of the last %d partitions, which alone have no %s, %s. If they are "+
+			"complete, create an empty %[3]s in each", unmarked[0], n, datafile.Success, advice)
 	}
 	return nil
 }
