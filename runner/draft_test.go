@@ -83,7 +83,7 @@ func TestTrialsOfAChoice(t *testing.T) {
 	c := &chooser{run: run, draft: drafted.draft, given: given, overrides: request.Overrides, dir: "dir"}
 	linear := job.Variant{Family: job.LinearFamily, Settings: []string{"model.l2=2"}}
 	j := panics.Must(c.trialJob(t.Context(), selection.Trial{Variant: linear, Fold: 3}))
-	f.equal("the trial", []any{j.Data.Fold, j.Data.Holdout, j.Data.Refit, j.Model.L2, j.Data.Train.Path},
+	f.equal("the trial", []any{j.Data.Fold, j.Data.Holdout, j.Data.Refit, j.Model.L2, j.Data.Train.Path.Full()},
 		[]any{3, 0.2, false, 0.5, "dir/sample.csv"})
 	f.equal("it has class weights", bytes.Contains(j.Canonical(), []byte("balanced")), false)
 	for family, want := range map[job.Family]bool{job.LinearFamily: true, job.TreeFamily: false,
@@ -222,7 +222,7 @@ func TestRequests(t *testing.T) {
 	}
 	f.write("sub/job.yaml", "data: {train: rows.csv, label: y, holdout: 0.5, fold: 1}\nmodel: logistic\noutput: out\n")
 	d := f.train(Request{Path: "sub/job.yaml", Test: "rows.csv", DryRun: true}).Job.Data
-	f.equal("the test data and the holdout", []any{d.Test.Path, d.Holdout}, []any{access.SharedPath("rows.csv"), 0.0})
+	f.equal("the test data and the holdout", []any{d.Test.Path.Full(), d.Holdout}, []any{access.SharedPath("rows.csv"), 0.0})
 
 	ranking, additive := Draft{Model: "lambdarank"}, Draft{Model: "gam"}
 	f.equal("the overrides", additive.expand(ranking.expand(nil)), []string{"model.loss=lambdarank", "model.gam=true"})

@@ -247,11 +247,11 @@ func TestPrinted(t *testing.T) {
 	if err := s.Print(&b, 0); err != nil {
 		t.Fatal(err)
 	}
-	want := s.Path + `
+	want := s.Path.Full() + `
 csv, 4 rows, 3 columns, 35 B of text in 1 file
 
 1 bad row (25%), excluded from the statistics below: columns 1
-  ` + s.Path + `:5: has 1 cell, the header has 3: correct the row
+  ` + s.Path.Full() + `:5: has 1 cell, the header has 3: correct the row
 
 column  type      missing     distinct         min        mean         max  histogram
 x       integer         -            3           1       2.333           4  ██ █
