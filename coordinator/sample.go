@@ -163,6 +163,7 @@ func (x *fitter) finishSampling(found *plan.SampleStatistics, baseline []byte) {
 	train, test := *x.fitting.trainScan, x.fitting.testScan
 	train.Statistics = found.Statistics
 	train.Warnings = slices.Concat(train.Warnings, found.Warnings)
+	train.Learned = found.Learned
 	train.Expansion = found.Expansion
 	train.Baseline = nil
 	train.Additive = found.Additive

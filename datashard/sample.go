@@ -74,9 +74,10 @@ func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion
 				positive += s.Rows.AddSampled(rows, i)
 				s.Positions = append(s.Positions, rows.FirstRow+int64(i))
 			case data.Earlier != "" && len(s.HeldOut.Values) < sampleNonzeros/8:
-				// Earlier is set in a warm start (model.init). Some held-out rows are then kept too, for a warning if
-				// the earlier model has learned from them.
+				// Earlier is set in a warm start (model.init). Some held-out rows are then kept too, to find out
+				// whether the earlier model has learned from them.
 				s.HeldOut.AddSampled(rows, i)
+				s.HeldOutPositions = append(s.HeldOutPositions, rows.FirstRow+int64(i))
 			}
 		}
 		if positive >= sampleRows || len(s.Rows.Values) >= sampleNonzeros {

@@ -2,6 +2,7 @@ package runner
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"os"
 	"strings"
@@ -138,4 +139,31 @@ func TestDraftKeepsThePositiveClass(t *testing.T) {
 	}
 	f.equal("near balance", []string{positive(47, "a"), positive(53, "b")}, []string{"rise", "rise"})
 	f.equal("the rarer class, and then that of the model", []string{positive(20, "c"), positive(80, "c")}, []string{"down", "down"})
+}
+
+// TestWarmStartIsMeasuredOnNewRows: the labels are noise, which deep trees learn by heart.
+func TestWarmStartIsMeasuredOnNewRows(t *testing.T) {
+	f := newFixture(t)
+	write := func(rows int) {
+		r := rand.New(rand.NewPCG(1, 2))
+		f.write("rows.csv", lines("at,a,b,y", rows, func(i int) string {
+			return fmt.Sprintf("%d,%.4f,%.4f,%.3f", i, r.Float64(), r.Float64(), r.NormFloat64())
+		}))
+	}
+	f.write("job.yaml", "data: {train: rows.csv, label: y, features: [{numeric: [a, b]}]}\n"+
+		"model: {kind: gbdt, trees: 30, min_rows: 1}\noptimizer: {rate: 0.5}\noutput: old\n")
+	write(600)
+	if rmse := f.train(ofJob()).Report.Metrics.Train["rmse"]; rmse > 0.4 {
+		t.Fatalf("the training rmse is %v, so the rows are not learned by heart", rmse)
+	}
+	warm := []string{"model.init=old", "model.trees=1", "data.holdout=0.5", "run.publish={}"}
+	f.refuses(ofJob(warm...).into("same"), "too few others")
+	write(750)
+	for i, split := range []string{"data.split=null", "data.split.time=at"} {
+		report := f.train(ofJob(append(warm, split)...).into(fmt.Sprint("new", i))).Report
+		rmse, gated := report.Metrics.Holdout["rmse"], report.Publication.Comparison.Measures["rmse"]
+		if rmse < 1 || math.Abs(gated-rmse) > 1e-4 {
+			t.Errorf("%s: the holdout rmse is %v, and %v for the gate, but the noise has 1", split, rmse, gated)
+		}
+	}
 }

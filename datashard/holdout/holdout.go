@@ -117,7 +117,8 @@ func (h *Set) hasAny(first, rows int64) bool {
 // dividesRows reports whether the weights are counts of observations, which are held out one by one.
 func (h *Set) dividesRows() bool { return h.manifest.Folds == nil && h.manifest.Expansion != nil }
 
-// Has reports whether a row is held out, or may be in part: see Weight. Bad rows never are.
+// Has reports whether a row is held out, or may be in part: see Weight. Bad rows never are, nor those
+// that model.init has learned.
 func (h *Set) Has(row int64) bool {
 	m := h.manifest
 	var held bool
@@ -132,7 +133,7 @@ func (h *Set) Has(row int64) bool {
 	default:
 		held = plan.HeldOut(row, h.fraction, h.fold)
 	}
-	return held && !m.IsBad(row) && (h.keep == nil || h.keep(row))
+	return held && !m.IsBad(row) && !m.Learned.Has(row) && (h.keep == nil || h.keep(row))
 }
 
 // Weight returns how much of the weight of a row that Has accepts is held out. That is all of it, unless it is a count.

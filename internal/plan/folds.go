@@ -139,7 +139,10 @@ func (p *Plan) Members(set Set, first int64, folds []uint8) func(i int) bool {
 	}
 	switch set {
 	case SetHoldout:
-		return func(i int) bool { return heldOut(i) && !p.Train.IsBad(first+int64(i)) }
+		return func(i int) bool {
+			row := first + int64(i)
+			return heldOut(i) && !p.Train.IsBad(row) && !p.Train.Learned.Has(row)
+		}
 	case SetValidation:
 		return func(i int) bool { return training(i) && validates(i) && !p.Train.IsBad(first+int64(i)) }
 	}

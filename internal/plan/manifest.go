@@ -146,6 +146,8 @@ type Manifest struct {
 	Layout segment.Layout `json:",omitzero"`
 	// Earlier is nil without a warm start.
 	Earlier *WarmStartInfo `json:",omitempty"`
+	// Learned is nil unless the sample shows that model.init was fitted to many of the held-out rows.
+	Learned *LearnedRows `json:",omitempty"`
 	// Bad are the ascending positions of the quarantined rows. They keep their place in the shards, but are skipped.
 	Bad []int64 `json:",omitempty"`
 	// Folds is nil unless this is the training data of a job with data.split.

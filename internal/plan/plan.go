@@ -26,7 +26,7 @@ type Plan struct {
 	PerEpoch  param.Round      // rounds of one epoch
 	Rounds    param.Round      // rounds of the whole run
 	TrainRows int64            // rows of an epoch: those not held out
-	HeldOut   int64            // rows held out
+	HeldOut   int64            // rows held out; under Manifest.Learned, an estimate of those that are measured
 
 	kept  []int64     // each shard's rows that are trained on
 	first param.Round // the first round of a stream step's plan; 0 in other plans
@@ -72,6 +72,7 @@ func newPlan(j *job.Job, train *Manifest, data *dataHash, kept []int64) *Plan {
 	if train.Folds != nil && train.Expansion == nil {
 		p.HeldOut -= train.Folds.UnusedRows
 	}
+	p.HeldOut = train.Learned.measured(p.HeldOut)
 	p.PerEpoch = p.perEpoch()
 	p.Rounds = p.PerEpoch * param.Round(j.Run.Epochs)
 	if j.IsStream() {

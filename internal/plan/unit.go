@@ -209,6 +209,7 @@ type SampleStatistics struct {
 	Statistics *scaling.Statistics
 	Warnings   []param.Warning
 	Rows       *related.Sketch `json:",omitempty"`
+	Learned    *LearnedRows    `json:",omitempty"`
 	Expansion  *Expansion      `json:",omitempty"`
 	Additive   *AdditiveSearch `json:",omitempty"`
 	Prepared   []byte          `json:",omitempty"`

@@ -115,7 +115,7 @@ func (w *jobData) statistics(d *datashard.Loader, j *job.Job, train *plan.Manife
 	labels := shaped.Model.RowLoss().Labels
 	sample.Power, sample.Quantile = shaped.Model.VariancePower(), j.Model.Quantile
 	raw := sample.Rows
-	sketch, ofHoldout := selfcheck.OfHoldout(shaped, train, d.Transform(), sample)
+	holdout := selfcheck.OfHoldout(shaped, train, d.Transform(), sample)
 	if j.Data.Offset != nil {
 		if least, greatest := sample.RemoveOffset(labels == objective.Numbers); labels == objective.Counts && greatest-least > maxLogOffsetRange {
 			return found, param.Errorf(param.Invalid, "the values of data.offset are from %g to %g, but with the log link they are logarithms, and would scale the mean by e^%.0f: "+
@@ -130,7 +130,9 @@ func (w *jobData) statistics(d *datashard.Loader, j *job.Job, train *plan.Manife
 		return found, err
 	}
 	found.Statistics, found.Warnings = selfcheck.OfSample(sample, labels, d)
-	found.Rows, found.Warnings = sketch, append(found.Warnings, ofHoldout...)
+	found.Warnings = append(found.Warnings, holdout.Warnings...)
+	found.Rows = holdout.Trained
+	found.Learned = holdout.Learned
 	if train.Sparse && !j.Model.RawPenalty && !j.IsStream() {
 		found.Warnings = append(found.Warnings, datastats.WarnOfCounts(sample.Rows)...)
 	}

@@ -38,6 +38,12 @@ func (s *Sketch) Covers(hash uint32) bool {
 	return len(s.Hashes) < sketchHashes || hash <= s.Hashes[len(s.Hashes)-1]
 }
 
+// Has reports whether the sketch has the row with a hash.
+func (s *Sketch) Has(hash uint32) bool {
+	_, found := slices.BinarySearch(s.Hashes, hash)
+	return found
+}
+
 // Knows reports whether clearly more of some rows are among those of the sketch than chance allows. s may be nil.
 func (s *Sketch) Knows(rows []uint32) bool {
 	const leastKnown, leastExcess, standardErrors = 4, 0.1, 3.5
@@ -49,7 +55,7 @@ func (s *Sketch) Knows(rows []uint32) bool {
 		if s.Covers(rows[first]) {
 			compared++
 		}
-		if _, found := slices.BinarySearch(s.Hashes, rows[first]); found {
+		if s.Has(rows[first]) {
 			known++
 		}
 	}

@@ -21,41 +21,57 @@ import (
 // RepeatedRows is the code of the warning that model.init was fitted to rows of the job.
 const RepeatedRows = "repeated_rows"
 
-// OfHoldout returns the warnings that a job's validation is too kind, because of rows that give each other's label
-// away, or that model.init was fitted to. The sketch of the training rows is for a later warm start. t may be nil.
-func OfHoldout(j *job.Job, train *plan.Manifest, t *feature.Transform,
-	sample *scaling.Sample) (*related.Sketch, []param.Warning) {
+// Holdout is what a sample shows about the validation of a job.
+type Holdout struct {
+	// Trained is the sketch of the training rows, for a later warm start.
+	Trained *related.Sketch
+	// Learned is nil unless some held-out rows must not be measured.
+	Learned  *plan.LearnedRows
+	Warnings []param.Warning
+}
+
+// OfHoldout checks whether a job's validation is too kind, because of rows that give each other's label away, or that
+// model.init was fitted to. t may be nil.
+func OfHoldout(j *job.Job, train *plan.Manifest, t *feature.Transform, sample *scaling.Sample) (h Holdout) {
 	if !j.Model.About().Supervised() || j.IsStream() || j.Candidate || sample.Expanded {
-		return nil, nil
+		return h
 	}
-	var all []param.Warning
 	if j.Data.Holdout > 0 && j.Data.Split == nil {
-		all = relatedRows(j, sample, t.Layout().Spans(), train.Sparse,
+		h.Warnings = relatedRows(j, sample, t.Layout().Spans(), train.Sparse,
 			min(1, float64(sample.Rows.Rows())/float64(train.Rows)))
 	}
 	names := columnNames(t, sample.Columns)
 	trained := rowHashes(sample.Rows, names)
+	h.Trained = related.NewSketch(trained)
+	earlier, _ := feature.UnpackEarlier(j.Data.Earlier) // the fit has checked it
+	if earlier == nil {
+		return h
+	}
 	// A linear model with many rows for each weight hardly fits its own rows better than others.
 	memorizes := !j.Model.About().IsConvex() || 20*sample.Columns > train.Rows
-	if earlier, _ := feature.UnpackEarlier(j.Data.Earlier); earlier != nil { // the fit has checked it
-		validates := j.Model.ChoosesEpochs() && j.Run.Stop == nil && j.Refitted == nil
-		// The samples of two large jobs have too few rows in common, even if the jobs have the same ones.
-		large := train.Rows > 4*int64(len(trained))
-		repeats := earlier.Rows.Knows(trained) || large && sharePartitions(earlier.Partitions, j, train.Window)
-		switch {
-		case memorizes && earlier.Rows.Knows(rowHashes(&sample.HeldOut, names)):
-			all = append(all, param.Warningf(holdoutIsKnown, "model.init was fitted to many of the held-out rows, so the "+
-				"metrics and intervals would be too good: retrain on all rows with model.start_from in its place, give "+
-				"the job only the new rows, or set data.holdout=null"))
-		case memorizes && validates && repeats:
-			all = append(all, WarnOfRepeats())
-		case repeats && j.Refitted == nil:
-			all = append(all, param.Warningf(RepeatedRows, "model.init has already learned from many of these rows, so "+
-				"they count twice and the new ones change little: give the job only the new rows, or retrain on all rows "+
-				"with model.start_from in place of model.init"))
+	if held := rowHashes(&sample.HeldOut, names); memorizes && earlier.Rows.Knows(held) {
+		h.Learned = findLearned(earlier.Rows, placed(trained, sample.Rows, sample.Positions),
+			placed(held, &sample.HeldOut, sample.HeldOutPositions))
+		if h.Learned == nil {
+			h.Warnings = append(h.Warnings, param.Warningf(holdoutIsKnown, "model.init was fitted to many of the held-out "+
+				"rows, and too few others can be told from these to measure the model on: retrain on all rows with "+
+				"model.start_from in its place, give the job only the new rows, or set data.holdout=null"))
+			return h
 		}
 	}
-	return related.NewSketch(trained), all
+	validates := j.Model.ChoosesEpochs() && j.Run.Stop == nil && j.Refitted == nil
+	// The samples of two large jobs have too few rows in common, even if the jobs have the same ones.
+	large := train.Rows > 4*int64(len(trained))
+	repeats := earlier.Rows.Knows(trained) || large && sharePartitions(earlier.Partitions, j, train.Window)
+	switch {
+	case memorizes && validates && repeats && h.Learned == nil:
+		h.Warnings = append(h.Warnings, WarnOfRepeats())
+	case repeats && j.Refitted == nil:
+		h.Warnings = append(h.Warnings, param.Warningf(RepeatedRows, "model.init has already learned from many of these "+
+			"rows, so they count twice and the new ones change little: give the job only the new rows, or retrain on all "+
+			"rows with model.start_from in place of model.init"))
+	}
+	return h
 }
 
 // AboutHoldout returns those of some warnings that OfHoldout gives.

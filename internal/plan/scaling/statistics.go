@@ -81,9 +81,12 @@ type Sample struct {
 	Rows *batch.CSR
 	// Positions are those of the Rows in the data, unless the sample is Expanded.
 	Positions []int64
-	HeldOut   batch.CSR // in a warm start, some of the held-out rows
-	Columns   int64
-	Labels    []float32 // the distinct ones, ascending; nil if there are too many
+	// HeldOut has some of the held-out rows in a warm start, and HeldOutPositions says where they are.
+	HeldOut          batch.CSR
+	HeldOutPositions []int64
+
+	Columns int64
+	Labels  []float32 // the distinct ones, ascending; nil if there are too many
 	// Raw says that every column may have an arbitrary unit, and so may need scaling. Otherwise only the columns in
 	// Numbers do, and the others are one-hot, terms or standardized already.
 	Raw        bool
