@@ -151,6 +151,11 @@ func (t *trainingWorkflow) save(sums map[plan.Set]*metric.Summary) {
 	// record keeps the metrics, and derives the decision threshold of a classifier that sets model.threshold.
 	t.planner.recordL2()
 	t.model.record(sums)
+	// The checkpoint lets the job be resumed with another model.threshold. A candidate of a draft needs only its score.
+	if err := t.model.threshold.Err; err != nil && !t.job.Candidate {
+		t.checkpoints.failAfterCheckpoint(err)
+		return
+	}
 	// In a kind such as als, each worker holds a part of the model, which must be fetched from the trainer that has
 	// evaluated its rows. The first units are those of the training rows, one for each worker.
 	if t.job.Model.About().PartsOnWorkers {

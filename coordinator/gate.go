@@ -147,10 +147,13 @@ func (t *trainingWorkflow) publication(checked *selfcheck.Result, warnings []par
 
 // constantFaults returns the fault of a model that is worse than a constant, unless the current version is no better. A
 // weak model falls behind a constant on hard days, and so does its predecessor. A version that was far ahead of a constant
-// on its own rows counts as better in any case, since broken labels make both models look bad.
+// on its own rows counts as better in any case, since broken labels make both models look bad. The
+// constant of a recommender is the most popular items.
 func constantFaults(current *job.CurrentVersion, c *artifact.Comparison, s selfcheck.Standing,
 	warnings []param.Warning) []string {
-	at := slices.IndexFunc(warnings, func(w param.Warning) bool { return w.Code == selfcheck.WorseThanNull })
+	at := slices.IndexFunc(warnings, func(w param.Warning) bool {
+		return w.Code == selfcheck.WorseThanNull || w.Code == selfcheck.NotAbovePopularity
+	})
 	if at < 0 && hasCollapsed(current, c, s) {
 		return []string{fmt.Sprintf("unlike with version %d, the %s %s is %.4g, no better than the %.4g of a constant",
 			current.Version, c.Set, s.Metric, s.Model, s.Null)}
@@ -203,11 +206,7 @@ func inputFaults(current *job.CurrentVersion, c *artifact.Comparison) (faults []
 }
 
 // announceVerdict logs whether the model of a batch job, which has just been saved, may be published.
-func (t *trainingWorkflow) announceVerdict() {
-	if !t.job.Publishes() {
-		return
-	}
-	p := t.result().Publication
+func (t *trainingWorkflow) announceVerdict(p *artifact.Publication) {
 	if len(p.Skipped) > 0 {
 		t.emit(Event{Kind: "publish", Message: p.WhySkipped() + ", so this is not required: " + strings.Join(p.Skipped, ", ")})
 	}

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"parley/internal/artifact"
+	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -197,7 +198,7 @@ func (p *publisher) checkRequirements(scores *metric.Summary) {
 	// Lineage is the time of the last start from scratch or rollback, and so identifies this line of models.
 	p.candidate = artifact.StreamVersion{Began: s.Lineage, Rows: s.rows(), Metrics: metricsOf(scores)}
 	err := p.job.Run.Publish.Requirements().Check(p.candidate.Metrics)
-	err = cmp.Or(err, p.checkConstant())
+	err = cmp.Or(err, selfcheck.CheckLabelScale(p.data.train.Statistics, s.learned.recent()), p.checkConstant())
 	// Weights that a rollback has restored pass too if there is neither a new row nor test data to judge them by.
 	if err == nil || s.learned.Total.Rows == 0 && p.test == nil {
 		p.checkAdaptation()

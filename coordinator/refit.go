@@ -85,7 +85,7 @@ type EpochChooser interface {
 func (t *trainingWorkflow) endFirstFit(statistics []float64) {
 	j := t.job
 	// sums has the summary of the metrics of each set of rows. threshold is the decision threshold that was chosen on
-	// the holdout, with the decisions and warnings about that choice.
+	// the holdout, with the decisions about that choice.
 	holdout := t.model.sums[plan.SetHoldout]
 	threshold := t.model.threshold
 	first := &FirstFit{
@@ -100,8 +100,7 @@ func (t *trainingWorkflow) endFirstFit(statistics []float64) {
 			Rows:      t.data.plan.TrainRows,
 			Threshold: threshold.Value,
 		},
-		Warnings: slices.Concat(t.data.unseenClasses(holdout), threshold.Warnings,
-			selfcheck.AboutHoldout(t.data.train.Warnings)),
+		Warnings: slices.Concat(t.data.unseenClasses(holdout), selfcheck.AboutHoldout(t.data.train.Warnings)),
 	}
 	// planner.chosen has the automatic settings of this fit.
 	first.keepChoices(j, t.planner.chosen)

@@ -29,8 +29,8 @@ func (t *trainingWorkflow) checkStart() bool {
 
 // acceptModel fails a job whose assembled model is useless, and reports whether the job goes on. A candidate of a draft
 // is judged by its score instead.
-func (t *trainingWorkflow) acceptModel() bool {
-	if err := selfcheck.Refusal(selfcheck.OfResult(t.selfCheckInput())); err != nil && !t.job.Candidate {
+func (t *trainingWorkflow) acceptModel(r *Result) bool {
+	if err := selfcheck.Refusal(r.Warnings); err != nil && !t.job.Candidate {
 		t.fail(err)
 		return false
 	}

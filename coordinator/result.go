@@ -166,7 +166,6 @@ func (t *trainingWorkflow) result() Result {
 	checked := t.selfCheckInput()
 	r.Warnings = append(r.Warnings, selfcheck.OfResult(checked)...)
 	r.Warnings = append(r.Warnings, t.data.unseenClasses(t.model.sums[plan.SetHoldout])...)
-	r.Warnings = append(r.Warnings, t.model.threshold.Warnings...)
 	// Folds says how data.split has divided the rows, and is nil without that key.
 	if folds := r.Train.Folds; folds != nil {
 		r.Split = &folds.SplitSummary

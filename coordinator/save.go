@@ -194,12 +194,17 @@ func (s SaveModelResponse) apply(m *Machine, from *member) {
 	default:
 		m.model.saved = s
 		t, trains := m.flow.(*trainingWorkflow)
-		if trains && !t.acceptModel() {
-			return
+		var verdict *artifact.Publication
+		if trains {
+			r := t.result()
+			if !t.acceptModel(&r) {
+				return
+			}
+			verdict = r.Publication
 		}
 		m.emit(Event{Kind: "saved", Node: from.Node, ModelSHA256: s.SHA256, Message: "model " + s.SHA256})
-		if trains {
-			t.announceVerdict()
+		if verdict != nil {
+			t.announceVerdict(verdict)
 		}
 		// If the job has checkpoints, one server marks them as those of a finished job.
 		var marker param.NodeID

@@ -5,6 +5,7 @@ package coordinator
 
 import (
 	"math"
+	"slices"
 	"strings"
 
 	"parley/internal/param"
@@ -18,6 +19,8 @@ const (
 	// its steps may have single rows.
 	maxBadExcess        = 10
 	maxBadExcessEndless = 100
+	// maxEmptyRows is the number of rows without a field from which it counts as lost. JSON has no header to tell that.
+	maxEmptyRows = 100
 )
 
 // badExcessAfter returns how many of the latest bad rows the good ones have not made up for, after a step. This is Page's
@@ -59,7 +62,8 @@ func (s *streamWorkflow) maxBadRows() int64 {
 	return q.MaxBadRows
 }
 
-// checkColumns returns an error if the rows of a step have lost columns of the model.
+// checkColumns returns an error if the rows of a step have lost columns of the model, or have some that it must
+// not learn from.
 func (s *streamWorkflow) checkColumns(step *streamStep) error {
 	changed := step.sum.Changed
 	if names := changed.Encoded; len(names) > 0 {
@@ -67,11 +71,56 @@ func (s *streamWorkflow) checkColumns(step *streamStep) error {
 			"cannot be read as numbers: %s. Set decimal.handling.mode=double in the connector, and train with --force on "+
 			"the new messages. If they are no numbers, set data.read={%s: category}", strings.Join(names, ", "), names[0])
 	}
-	names := changed.Lacking
+	if names := changed.Metadata; len(names) > 0 {
+		return param.Errorf(param.Invalid, "data.features: the model would use these columns of Debezium's change events, "+
+			"which are not of the new row, and can leak the label: %s. List the columns to use, or ignore these, and train "+
+			"with --force", strings.Join(names, ", "))
+	}
+	names := slices.Concat(changed.Lacking, s.lostFields(step))
 	if len(names) == 0 {
 		return nil
 	}
+	remedy := "add the columns, even with empty cells"
+	if len(changed.Lacking) == 0 {
+		remedy = "give them values"
+	}
 	return param.Errorf(param.Invalid, "data.train: the next rows lack these columns of the model: %s. The job has stopped "+
-		"before them: add the columns, even with empty cells, and run it again. To go on without them, leave them out of "+
-		"data.features, and train with --force", strings.Join(names, ", "))
+		"before them: %s, and run it again. To go on without them, leave them out of data.features, or let them be "+
+		"missing by giving their types in data.read, and train with --force", strings.Join(names, ", "), remedy)
+}
+
+// lostFields returns the fields of JSON that too many of the latest rows have lacked, with those of a step. The head is
+// not checked, since it defines what is normal.
+func (s *streamWorkflow) lostFields(step *streamStep) (names []string) {
+	const mostListed = 20
+	if s.learned.Total.Rows+s.learned.Total.Bad < s.drift.headRows {
+		return nil
+	}
+	for name, rows := range s.learned.emptyAfter(step) {
+		if rows >= maxEmptyRows {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names[:min(len(names), mostListed)]
+}
+
+// emptyAfter counts, for each field, the latest rows that lack it after a step. The count goes on from earlier steps if
+// no row of this one has the field, since steps may have single rows.
+func (p *streamProgress) emptyAfter(step *streamStep) map[string]int64 {
+	if step.sum.Rows == 0 {
+		return p.Empty
+	}
+	empty := map[string]int64{}
+	for _, r := range step.scored {
+		for name, rows := range r.Scored.Empty {
+			empty[name] += rows
+		}
+	}
+	for name, rows := range empty {
+		if rows == step.sum.Rows {
+			empty[name] += p.Empty[name]
+		}
+	}
+	return empty
 }

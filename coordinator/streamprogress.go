@@ -86,6 +86,8 @@ type streamProgress struct {
 	Windows []artifact.StreamWindow
 	// BadExcess is as badExcessAfter returns it for the last step.
 	BadExcess int64 `json:",omitempty"`
+	// Empty is as emptyAfter returns it for the last step.
+	Empty map[string]int64 `json:",omitempty"`
 	// Values summarizes the recent values of the columns that have had outliers.
 	Values outlier.History `json:",omitempty"`
 	// HeadTerms is Total.Terms at the end of the stream's head: its first rows, to which the features were fitted.
@@ -114,6 +116,7 @@ const (
 func (p *streamProgress) add(step *streamStep, d *driftCounter) error {
 	p.Round = step.until
 	p.BadExcess = p.badExcessAfter(step)
+	p.Empty = p.emptyAfter(step)
 	p.Shards += step.order.Shards
 	p.Entry = &step.order.Entry
 	p.Begun += step.rows

@@ -197,11 +197,6 @@ func (s *streamRun) outgrownHead(test *metric.Summary) (all []param.Warning) {
 				"give their types, as in data.read={%s: number}, and train with --force", strings.Join(names, ", "),
 			names[0]))
 	}
-	if names := at.Total.Changed.Metadata; len(names) > 0 {
-		all = append(all, param.Warningf("stream_event_metadata", "the model uses these columns of Debezium's "+
-			"change events, which are not of the new row, and can leak the label: %s: ignore them in data.features, "+
-			"and train with --force", strings.Join(names, ", ")))
-	}
 	if names := at.Total.Changed.Clipped; len(names) > 0 {
 		all = append(all, param.Warningf("stream_clipped_columns", "these columns did not vary in the head of the "+
 			"stream, so they have no scale, and their values are clipped: %s: start from scratch on recent rows",

@@ -158,6 +158,68 @@ func TestStreamStopsBeforeBrokenRows(t *testing.T) {
 	}
 }
 
+// TestStreamLosesAField: JSON has no header, so only the rows tell that a field is gone. They may come in small steps.
+func TestStreamLosesAField(t *testing.T) {
+	c := startCluster(t, rpc.NewInProcess(), "coordinator,ps,trainer")
+	const whole, broken = `{"x": %d, "z": %[2]d, "y": %[2]d}`, `{"x": %d, "y": %d}`
+	l := newClickLog(t)
+	l.put("1.jsonl", "", whole, 200)
+	c.report(l.job(), nil)
+	l.put("2.jsonl", "", broken, 60)
+	c.report(l.job(), nil)
+	l.put("3.jsonl", "", broken, 60)
+	if o, _ := c.follow(l.job(), nil); !strings.Contains(o.GetFault().GetMessage(), "lack these columns of the model: z.") {
+		t.Errorf("the error is %q", o.GetFault().GetMessage())
+	}
+	l.put("3.jsonl", "", whole, 60)
+	if r, _ := c.report(l.job(), nil); r.Rows != 320 {
+		t.Errorf("%d rows after the repair", r.Rows)
+	}
+
+	declared := newClickLog(t)
+	for i, row := range []string{whole, broken} {
+		declared.put(fmt.Sprint(i, ".jsonl"), "", row, 200)
+		c.report(declared.job("data.read.z=number"), nil)
+	}
+}
+
+func TestStreamRefusesEventMetadata(t *testing.T) {
+	c := startCluster(t, rpc.NewInProcess(), "coordinator,ps,trainer")
+	l := newClickLog(t)
+	l.put("1.jsonl", "", `{"x": %d, "__op": "op%[2]d", "__deleted": %[2]d}`, 200)
+	j := l.job("data.label.column=__deleted")
+	if o, _ := c.follow(j, nil); !strings.Contains(o.GetFault().GetMessage(), "can leak the label: __op.") {
+		t.Errorf("the error is %q", o.GetFault().GetMessage())
+	}
+	named := newClickLog(t)
+	named.put("1.jsonl", "", `{"x": %d, "__op": "op%[2]d", "__deleted": %[2]d}`, 200)
+	c.report(named.job("data.label.column=__deleted", "data.features=[{numeric: x}]"), nil)
+}
+
+func TestStreamLabelChangesItsUnit(t *testing.T) {
+	c := startCluster(t, rpc.NewInProcess(), "coordinator,ps,trainer")
+	l := newClickLog(t)
+	j := l.job("data.train.format=csv", "model.kind=linear")
+	l.put("1.csv", "x,y\n", "%d,%d", 300)
+	c.report(j, nil)
+	l.put("2.csv", "x,y\n", "%d,%d000", 1500)
+	r, _ := c.report(j, nil)
+	if !r.Publication.Rejected() || !strings.Contains(r.Publication.Refusal, "the latest labels") || r.Stream.Version != 1 {
+		t.Errorf("version %d is current, and the verdict is %+v", r.Stream.Version, r.Publication)
+	}
+}
+
+// put writes a file whose rows are formatted from a small number and a label of 0 or 1.
+func (l *clickLog) put(name, header, row string, rows int) {
+	text := []byte(header)
+	for i := range rows {
+		text = fmt.Appendf(text, row+"\n", i%7, i%2)
+	}
+	if err := os.WriteFile(filepath.Join(l.dir, name), text, 0o644); err != nil {
+		l.t.Fatal(err)
+	}
+}
+
 // TestStreamWorseThanAConstant: without any requirement, such a model does not replace a better version.
 func TestStreamWorseThanAConstant(t *testing.T) {
 	c := startCluster(t, rpc.NewInProcess(), "coordinator,ps,trainer")
@@ -190,7 +252,6 @@ func TestStreamOutgrowsHead(t *testing.T) {
 		{"absent", "x,y", "%d,%d", nil, false, "stream_new_columns"},
 		{"declared", "x,y", "%d,%d", []string{"data.read.z=number"}, true, ""},
 		{"other unit", "x,z,y", "%d,-%[2]de-3,%[2]d", nil, false, "worse_than_null"},
-		{"constant label", "x,z,y", "%d,%d000,0", []string{"model.kind=linear"}, false, "stream_label_scale"},
 		{"new terms", "x,z,y", "word%d,%[2]d,%[2]d", []string{"data.hash=null", "data.text={field: x, max_terms: 9}"}, false, "stream_unknown_terms"},
 	} {
 		l := newClickLog(t)

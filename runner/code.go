@@ -93,7 +93,11 @@ func (s *submission) checkCurrentCode(ctx context.Context) error {
 	if err != nil || !stored.Model.About().RunsCode { // a model of another kind is not compared
 		return err
 	}
-	if j.Model.RunsSameCode(&stored.Model.CustomOptions, m.Files[artifact.CodeFile]) {
+	archive := m.Files[artifact.CodeFile]
+	if archive != j.Model.CodeSHA256 { // nor is one with other files
+		return nil
+	}
+	if j.Model.RunsSameCode(&stored.Model.CustomOptions, archive) {
 		return nil
 	}
 	return exit.Usagef("%s: %w", shortOutput(j), current.OtherCode())

@@ -66,6 +66,8 @@ func TestResumingNeedsConsentAndTheSameCode(t *testing.T) {
 	f.refuses(long.resuming(), "a finished model of another job")
 }
 
+const otherArguments = "model.command=[./model.sh, other]"
+
 func TestGateRunsOtherCodeOnlyWithConsent(t *testing.T) {
 	f := newCodeFixture(t)
 	gated := func(overrides ...string) Request {
@@ -78,13 +80,19 @@ func TestGateRunsOtherCodeOnlyWithConsent(t *testing.T) {
 	f.failed(err, exit.Unmet, "difference.loss.low<=0")
 	f.equal("a rejection", strings.Contains(err.Error(), require.ErrUnmet.Error()), true)
 
+	f.must(os.Remove("ran-first"))
+	f.refuses(gated(otherArguments), "version 1, the current one, has other code")
+	f.equal("some code has run", exists("ran-first"), false)
+	p := f.train(gated(otherArguments).consenting()).Report.Publication
+	f.equal("the version and its difference", []any{p.Version, p.Comparison.Measures["difference.loss"]}, []any{2, 0.0})
+
+	// Edited code may compute another loss, so no difference to it counts, and the earlier code is not run.
 	f.writeCode("second")
 	f.must(os.Remove("ran-first"))
-	f.refuses(gated(), "version 1, the current one, has other code")
-	f.equal("some code has run", exists("ran-first") || exists("ran-second"), false)
-	p := f.train(gated().consenting()).Report.Publication
-	f.equal("the version, its difference, and whether the earlier code has run",
-		[]any{p.Version, p.Comparison.Measures["difference.loss"], exists("ran-first")}, []any{2, 0.0, true})
+	_, err = f.try(t.Context(), gated())
+	f.failed(err, exit.Unmet, "it has other code, whose loss may measure something else")
+	f.train(ofJob("run.publish.require=loss<0.7"))
+	f.equal("the earlier code has run", exists("ran-first"), false)
 
 	// A built-in model is not compared with it, and so needs no consent.
 	f.must(os.Remove("ran-second"))
@@ -97,11 +105,9 @@ func TestGateRunsOtherCodeOnlyWithConsent(t *testing.T) {
 func TestGateChecksConsentItself(t *testing.T) {
 	f := newCodeFixture(t)
 	f.train(ofJob("run.publish={}"))
-	f.must(os.Remove("ran-first"))
-	f.writeCode("second")
 	run := f.begin(Request{AllowExec: true})
 	defer run.end()
-	s := &submission{run: run, job: f.load("run.publish={}")}
+	s := &submission{run: run, job: f.load("run.publish={}", otherArguments)}
 	f.must(pinCode(s.job))
 	s.rows = s.presentRows(s.job)
 	defer s.close(false)
@@ -112,8 +118,8 @@ func TestGateChecksConsentItself(t *testing.T) {
 	f.must(err)
 	defer s.cluster.close()
 	_, err = s.submit(t.Context(), false)
-	if err == nil || !strings.Contains(err.Error(), "has other code") || exists("ran-first") {
-		t.Errorf("the error is %v, and the earlier code has run: %v", err, exists("ran-first"))
+	if err == nil || !strings.Contains(err.Error(), "has other code") {
+		t.Errorf("the error is %v", err)
 	}
 }
 

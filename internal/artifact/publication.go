@@ -77,7 +77,9 @@ const clearGain = 0.1
 func (r *Report) AsCurrent(version int) *job.CurrentVersion {
 	v := &job.CurrentVersion{Version: version, ModelSHA256: r.ModelSHA256}
 	v.TimeColumn, v.TrainedUntil = r.TrainedUntil()
-	v.BeatsConstant = !slices.ContainsFunc(r.Warnings, func(w param.Warning) bool { return w.Code == "worse_than_null" })
+	v.BeatsConstant = !slices.ContainsFunc(r.Warnings, func(w param.Warning) bool {
+		return w.Code == "worse_than_null" || w.Code == "not_above_popularity"
+	})
 	p := r.Publication
 	if p == nil || p.Comparison == nil {
 		return v

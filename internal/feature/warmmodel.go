@@ -14,9 +14,7 @@ import (
 // The command that submits the job packs it into the job, so that it reaches the coordinator and
 // the trainers, which need not see the model, and is there again when the job is resumed.
 type WarmStartModel struct {
-	Transform *Transform `json:",omitempty"` // nil where rows were taken as they are
-	// Omitted says that Transform and Words were too large for a job, and are left out.
-	Omitted     bool `json:",omitempty"`
+	Transform   *Transform `json:",omitempty"` // nil where rows were taken as they are
 	Columns     int64
 	ZeroBased   bool
 	Words       []string  `json:",omitempty"` // the vocabulary of bags of words

@@ -6,7 +6,7 @@ import (
 	"parley/internal/param"
 )
 
-// TestSetTable: the warnings of a store and those of a table's records reach the job.
+// TestSetTable: the warnings of a table's records reach the job.
 func TestSetTable(t *testing.T) {
 	doubt := []param.Warning{{Code: "doubt"}}
 	for name, c := range map[string]struct {
@@ -14,7 +14,6 @@ func TestSetTable(t *testing.T) {
 		want         int
 	}{
 		"files":   {nil, nil, 1},
-		"store":   {nil, &TableVersion{Staged: "rows", Warnings: doubt}, 2},
 		"folder":  {&TableVersion{Warnings: doubt}, nil, 2},
 		"catalog": {&TableVersion{Warnings: doubt}, &TableVersion{Records: "v1.metadata.json"}, 2},
 	} {

@@ -122,9 +122,6 @@ func (in *Input) fetch(ctx context.Context, r store.Request) (err error) {
 	if m.Snapshot == nil {
 		in.warn(in.Name + " does not support snapshots: rows written during the read may or may not be included")
 	}
-	for _, w := range m.Warnings {
-		in.warn(w.Message)
-	}
 	return nil
 }
 

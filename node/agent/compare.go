@@ -106,7 +106,7 @@ func (w *jobRunner) newGate(ctx context.Context, j *job.Job) (evaluate.Gate, err
 }
 
 // allowGateCode lets the models of a gate run their code, if they have any. The current version needs the user's consent
-// unless it has the code of the job. Beside a candidate without code it is not compared, and so not run.
+// unless it has the code of the job. It is not run if it is not compared, as beside a candidate without code.
 func (w *jobRunner) allowGateCode(j *job.Job, gate evaluate.Gate) error {
 	if gate.Candidate.Output != predict.Named || gate.Test == nil && gate.Holdout == nil {
 		return nil
@@ -115,7 +115,7 @@ func (w *jobRunner) allowGateCode(j *job.Job, gate evaluate.Gate) error {
 		return err
 	}
 	current := gate.Current
-	if current == nil || current.Output != predict.Named {
+	if current == nil || current.Output != predict.Named || gate.WhyIncomparable() != "" {
 		return nil
 	}
 	own := gate.Candidate.Job.Model.CustomOptions

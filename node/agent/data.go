@@ -235,7 +235,7 @@ func (w *jobData) stage(s job.Source, dir string) (*plan.TableVersion, error) {
 	if err != nil {
 		return nil, err
 	}
-	table := &plan.TableVersion{Kind: "store", Staged: folder, Format: "parquet", Warnings: m.Warnings}
+	table := &plan.TableVersion{Kind: "store", Staged: folder, Format: "parquet"}
 	if m.Snapshot != nil {
 		table.Snapshot = *m.Snapshot
 	}

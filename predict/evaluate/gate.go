@@ -54,8 +54,7 @@ func (g Gate) Compare(ctx context.Context) (c *artifact.Comparison, err error) {
 		return c, nil
 	}
 	against := g.Current
-	if against != nil && len(g.Candidate.Job.ComparedMetrics()) == 0 { // no requirement can ask for it
-		c.Incomparable = fmt.Sprintf("two %s models cannot be compared", g.Candidate.Stored.Kind)
+	if c.Incomparable = g.WhyIncomparable(); c.Incomparable != "" {
 		against = nil
 	}
 	r, err := g.evaluate(ctx, against)
@@ -80,6 +79,23 @@ func (g Gate) Compare(ctx context.Context) (c *artifact.Comparison, err error) {
 		}
 	}
 	return c, cmp.Or(g.addSignal(ctx, c, newest), g.addLostFit(c))
+}
+
+// WhyIncomparable says why the current version is not measured, whatever the rows are, or returns "". The code of a custom
+// model computes its own loss, and after an edit a mere factor could let an untrained model win.
+func (g Gate) WhyIncomparable() string {
+	own, other := g.Candidate, g.Current
+	switch {
+	case other == nil:
+	case len(own.Job.ComparedMetrics()) == 0: // no requirement can ask for it
+		return fmt.Sprintf("two %s models cannot be compared", own.Stored.Kind)
+	case own.Output != predict.Named || other.Output != predict.Named:
+	case own.Stored.Files[artifact.CodeFile] != other.Stored.Files[artifact.CodeFile]:
+		return "it has other code, whose loss may measure something else"
+	case labelsOf(own) != labelsOf(other):
+		return fmt.Sprintf("its loss reads %s, and that of the model %s", labelsOf(other), labelsOf(own))
+	}
+	return ""
 }
 
 // warningsOfComparison returns the warnings of an evaluation that are about the comparison with a version. The job itself

@@ -65,6 +65,8 @@ func TestGivenSettingsAreChecked(t *testing.T) {
 			t.Errorf("%s: the warnings are %v, want %q", overrides, got, want)
 		}
 	}
+	p.ok("train", "job.yaml", "run.publish={}", "output=gated")
+	p.says(t, exitUnmet, "unlike with version 1", "train job.yaml run.publish={} output=gated model.rank=50 model.l2=1e-3")
 	if o := p.run("train", "job.yaml", "model.l2=500", "output=useless"); o.code == exitDone || p.exists("useless/model") ||
 		!strings.Contains(o.stderr, "lower model.l2") {
 		t.Errorf("vectors near 0: exit code %d: %s", o.code, o.stderr)

@@ -102,7 +102,7 @@ func TestRefitWarnsOnce(t *testing.T) {
 	}
 	p.write("t.csv", strings.Join(rows, "\n"))
 	p.write("job.yaml", "{data: {train: t.csv, holdout: 0.5, refit: true, quality: {max_bad_rows: 1}}, output: out, "+
-		"model: {kind: gbdt, trees: 60, min_rows: 1, threshold: {precision: 1}}}")
+		"model: {kind: gbdt, trees: 60, min_rows: 1, threshold: f1}}")
 	printed := p.ok("train", "job.yaml")
 	for _, want := range []string{"the holdout logloss is", refitSentence} {
 		if strings.Count(printed, want) != 1 {

@@ -33,6 +33,7 @@ type rowFormat struct {
 	positive  bool      // labels must be above 0
 	labels    []float32 // the class labels, ascending; nil if any label is valid
 	allowed   []float32 // data.quality.labels; nil if any label is allowed
+	expected  []string  // the fields of JSON whose loss is reported
 }
 
 func newRowFormat(j *job.Job, head *plan.Manifest) (*rowFormat, error) {
@@ -43,12 +44,14 @@ func newRowFormat(j *job.Job, head *plan.Manifest) (*rowFormat, error) {
 	if q := j.Data.Quality; q != nil && head.Transform == nil { // a transform checks them itself
 		f.allowed = linalg.AppendSingles(f.allowed, q.Labels)
 	}
+	var histograms []drift.Column
 	if head.Baseline != nil {
 		baseline, err := drift.Decode(head.Baseline)
 		if err != nil {
 			return nil, err
 		}
 		f.drift = drift.NewCounter(baseline, head.Columns)
+		histograms = baseline.Columns
 	}
 	var err error
 	f.transform, err = datashard.DecodeTransform(head)
@@ -56,7 +59,25 @@ func newRowFormat(j *job.Job, head *plan.Manifest) (*rowFormat, error) {
 		return nil, err
 	}
 	f.clipper = newClipper(j, head, f.transform.Transform())
+	if head.Transform != nil && j.Data.Train.RowFormat() == "jsonl" {
+		f.expected = expectedFields(j, f.transform.Transform().Inputs(), histograms)
+	}
 	return f, nil
+}
+
+// expectedFields returns the inputs that nearly all rows of the head have, except those that data.read declares.
+func expectedFields(j *job.Job, inputs []feature.Input, histograms []drift.Column) (names []string) {
+	oftenMissing := map[string]bool{}
+	for _, c := range histograms {
+		oftenMissing[c.Name] = !c.IsRarelyMissing()
+	}
+	for _, in := range inputs {
+		_, isDeclared := j.Data.Read[in.Name]
+		if !in.Rare && !in.Optional && !isDeclared && !oftenMissing[in.Name] {
+			names = append(names, in.Name)
+		}
+	}
+	return names
 }
 
 // fault returns why the model cannot learn from row i, or "".
@@ -184,7 +205,22 @@ func (p *Part) Read(ctx context.Context, shard plan.Shard, found *Findings) (*ba
 	if c := p.format.drift; c != nil {
 		c.Add(&found.Drift, &b.Features, b.Inputs, skip)
 	}
-	return usable(&b.Features, skip, int(p.format.head.Columns), found), nil
+	rows := usable(&b.Features, skip, int(p.format.head.Columns), found)
+	p.findEmpty(b, int64(rows.Rows()), found)
+	return rows, nil
+}
+
+// findEmpty counts the usable rows of a batch for each expected field that has no value in it.
+func (p *Part) findEmpty(b *datashard.Batch, usable int64, found *Findings) {
+	for _, name := range p.format.expected {
+		if usable == 0 || b.Lacking[name] < int64(b.Features.Rows()) {
+			continue
+		}
+		if found.Empty == nil {
+			found.Empty = map[string]int64{}
+		}
+		found.Empty[name] += usable
+	}
 }
 
 // findClipped notes the columns that have values beyond their limits.

@@ -74,9 +74,6 @@ func fill(ctx context.Context, t store.Table, r store.Request, f *OutputDir, tel
 	if v, ok := t.(versionedTable); ok {
 		m.Version = v.Version()
 	}
-	if w, ok := t.(interface{ Warnings() []param.Warning }); ok {
-		m.Warnings = w.Warnings()
-	}
 	return m, f.End(ctx, m)
 }
 

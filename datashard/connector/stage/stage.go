@@ -41,8 +41,6 @@ type Manifest struct {
 	// SHA256 is the hash of the rows in their order, as docs/formats/data.md has it for staged data. It does not
 	// depend on the number of parts.
 	SHA256 string `json:"sha256"`
-	// Warnings say why the rows may not be all that the store has.
-	Warnings []param.Warning `json:"warnings,omitempty"`
 }
 
 // Source says what was read, without any password.

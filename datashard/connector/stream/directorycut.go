@@ -242,8 +242,7 @@ func (c *directoryCut) takeObject(ctx context.Context, f listedFile, from Offset
 	}
 	to := fileMark{at: f.size, time: f.Time, crc: f.tag}
 	switch was := markOf(from); {
-	case repeats:
-		c.skip(f.Name, from, "has the name and the size of an object that was read uncompressed, and is not read again")
+	case repeats: // it has the name and the size of an object that was read uncompressed, so no row is lost
 	case was.at == 0:
 		c.budget.Bytes -= f.size
 		c.addRange(f.Name, to)

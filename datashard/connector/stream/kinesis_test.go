@@ -274,7 +274,7 @@ func TestKinesisStartsAheadOfTheExpiry(t *testing.T) {
 	s := must(r.source.Cut(t.Context(), r.at, nil, Limit{}))(t)
 	k.change(func() { k.shards[0].records = k.shards[0].records[1:] })
 	wantIDs(t, r.read(open(t, r.config), s), 2, 6)
-	if len(s.Skipped) != 2 {
+	if len(s.Skipped) != 0 { // a new job has no gap
 		t.Errorf("skipped: %v", s.Skipped)
 	}
 }

@@ -170,7 +170,11 @@ func (k *kinesis) skipExpiring(c *shardCut, m *shardMark, next kinesisRecord, ho
 		return
 	}
 	since := horizon.Add(expiryMargin).UnixMilli()
+	isNew := m.seen == 0
 	*m = shardMark{count: m.count, since: since, seen: since}
+	if isNew { // the job begins here, so there is no gap in its rows
+		return
+	}
 	c.lost = cmp.Or(c.lost, gone(k.name, c.id, next.SequenceNumber, "",
 		"%s: the records of %s that expire within %v, from sequence number %s on", k.name, c.id, expiryMargin, next.SequenceNumber))
 }

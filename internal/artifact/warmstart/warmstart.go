@@ -53,8 +53,8 @@ func (m *Model) Apply(j *job.Job) error {
 	return nil
 }
 
-// packEarlier returns the encoded description of a model that is stored in the job. It omits the transform and the
-// vocabulary if they are too large.
+// packEarlier returns the encoded description of a model that is stored in the job. The error is Invalid if that is
+// too large.
 func packEarlier(m *artifact.Model, report *artifact.Report) (string, error) {
 	e, err := m.Earlier()
 	if err != nil {
@@ -72,11 +72,9 @@ func packEarlier(m *artifact.Model, report *artifact.Report) (string, error) {
 	if err != nil || len(packed) <= job.MaxEarlier {
 		return packed, err
 	}
-	if e.Additive != nil {
-		return "", param.Errorf(param.Invalid, "the additive model is too large for a warm start: train anew on all rows")
-	}
-	e.Transform, e.Words, e.Omitted = nil, nil, true
-	return e.Pack()
+	return "", param.Errorf(param.Invalid, "the model is too large for a warm start, with %d MB of dictionaries and terms "+
+		"where the limit is %d MB: retrain on all rows with model.start_from, or train both models with data.hash",
+		len(packed)>>20, job.MaxEarlier>>20)
 }
 
 // adopt checks that the job has the model's kind and compatible features, and makes the job use the model's

@@ -91,7 +91,10 @@ func TestLimitsOfResults(t *testing.T) {
 	}
 	checkLimit(t, "not_converged", 0.1, func(x float64) warnings { return result(leaving(0.2), leaving(0.4), 1, 0.5+x, 0.5) })
 	for share, rise := range map[float64]float64{0.2: 0.4 / 9, 0.8: 0.2 * 0.4} {
-		checkLimit(t, "saved_model_worse", rise, func(x float64) warnings { return result(leaving(share), nil, share/2-x) })
+		checkLimit(t, lastUpdatesHarmed, rise, func(x float64) warnings { return result(leaving(share), nil, share/2-x) })
+	}
+	if err := Refusal(result(leaving(0.8), nil, 0.1)); err == nil || !strings.Contains(err.Error(), "optimizer.") {
+		t.Errorf("a model that the last updates have harmed gives the error %v", err)
 	}
 	for optimum, gap := range map[float64]float64{1e-5: 1e-4, 0.01: 0.005, 0.05: 0.01, 0.3: 0.03, 0.8: 0.02} {
 		p.Train.Statistics = &scaling.Statistics{Optimum: optimum}
@@ -129,13 +132,19 @@ func TestLimitsOfStreams(t *testing.T) {
 	p := &plan.Plan{Job: parsed(t, "run.until=now"), Train: &plan.Manifest{}}
 	checkLimit(t, "worse_than_null", 0.05, func(x float64) []param.Warning { return OfStream(p, leaving(1+x), nil, "") })
 
-	p.Train.Statistics = &scaling.Statistics{LabelMean: 10, LabelDeviation: 2}
-	checkLimit(t, "stream_label_scale", 30*2, func(x float64) []param.Warning {
-		recent := summaryOf(metric.Regression, metric.Outcome{Label: 10}, metric.Outcome{Label: 10 + math.Sqrt2*x})
-		return OfStream(p, recent, nil, "")
-	})
-	p.Train.Statistics.Offset = &scaling.RowOffset{InLabel: true}
-	checkLimit(t, "stream_label_scale", 30*2, func(x float64) []param.Warning { return OfStream(p, regression(1, x), nil, "") })
+	for _, c := range []struct {
+		recent    *metric.Summary
+		deviation float64
+		isFar     bool
+	}{
+		{recent: regression(0.5, 0), deviation: 0.5 / 29},
+		{recent: regression(0.5, 0), deviation: 0.5 / 31, isFar: true},
+		{recent: regression(0.9, 0), deviation: 1e-6}, // the model has followed the labels
+	} {
+		if err := CheckLabelScale(&scaling.Statistics{LabelDeviation: c.deviation}, c.recent); (err != nil) != c.isFar {
+			t.Errorf("%v after a deviation of %v: %v", c.recent.Metrics(), c.deviation, err)
+		}
+	}
 
 	p.Job = parsed(t, "model.kind=logistic model.class_weight=balanced run.until=now")
 	p.Train = &plan.Manifest{Labels: []plan.Label{{Value: 0, Rows: 990}, {Value: 1, Rows: 10}}}

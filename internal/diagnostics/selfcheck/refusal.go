@@ -6,6 +6,7 @@ import "parley/internal/param"
 const (
 	refitIsWorse       = "refit_worse_for_sure"
 	holdoutIsKnown     = "known_holdout"
+	lastUpdatesHarmed  = "last_updates_harmed"
 	PenaltyErasesModel = "penalty_erases_model"
 )
 
@@ -13,7 +14,7 @@ const (
 func Refusal(found []param.Warning) error {
 	for _, w := range found {
 		switch w.Code {
-		case refitIsWorse, holdoutIsKnown, PenaltyErasesModel:
+		case refitIsWorse, holdoutIsKnown, lastUpdatesHarmed, PenaltyErasesModel:
 			return param.Errorf(param.Invalid, "%s", w.Message)
 		}
 	}

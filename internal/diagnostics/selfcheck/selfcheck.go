@@ -336,7 +336,8 @@ func savedWorse(r *Result, train *metric.Summary) *param.Warning {
 	if !(rise > worseSaved*(null.gain()+rise) && rise > 2*worseSaved*null.model && rise > aboveNull*null.loss) {
 		return nil
 	}
-	return warning("saved_model_worse", "the saved model has the training loss %.4g, worse than the %.4g of the last epoch: %s", train.MeanLoss(), last, savedAdvice(r.Plan.Job))
+	return warning(lastUpdatesHarmed, "the final model has the training loss %.4g, worse than the %.4g of the last epoch: %s",
+		train.MeanLoss(), last, savedAdvice(r.Plan.Job))
 }
 
 func savedAdvice(j *job.Job) string {

@@ -68,7 +68,7 @@ func TestOfResult(t *testing.T) {
 		{"worse_than_null", "", regression(-0.1, 0), nil, nil},
 		{"worse_than_null", "", regression(0.8, 0), regression(0.8, 2), nil},
 		{"mean_prediction", "", regression(0.8, 0.1), nil, nil},
-		{"saved_model_worse", "", regression(0.3, 0), nil, []float64{0.02}},
+		{lastUpdatesHarmed, "", regression(0.3, 0), nil, []float64{0.02}},
 		{"constant_label", "", constant, nil, nil},
 		{"", "model.kind=logistic", rare(0.01), nil, nil},
 		{"worse_than_null mean_prediction", "model.kind=logistic", rare(0.017), nil, nil},

@@ -7,8 +7,12 @@ import (
 	"parley/internal/plan"
 )
 
-// WorseThanNull is the code of the warning that a constant prediction does better than the model.
-const WorseThanNull = "worse_than_null"
+// These are the codes of the warnings that a constant prediction does better than the model, and that a recommender does
+// no better than its constant, the most popular items.
+const (
+	WorseThanNull      = "worse_than_null"
+	NotAbovePopularity = "not_above_popularity"
+)
 
 // Standing compares a model with the null model on rows that neither has seen.
 type Standing struct {

@@ -1,6 +1,7 @@
 package selfcheck
 
 import (
+	"fmt"
 	"math"
 
 	"parley/internal/linalg"
@@ -15,9 +16,10 @@ const (
 	// causes a warning only if it covers minStreamRows rows and exceeds the null model's by the fraction
 	// streamAboveNull.
 	minStreamRows, streamAboveNull = 500, 0.05
-	// farLabels is how far later labels may be from the mean of the stream's first rows, in standard deviations of
-	// those rows, before a warning.
-	farLabels = 30
+	// farLabels is how far later labels may be from their predictions, in standard deviations of the stream's first
+	// rows, unless the model explains the share followedR2 of their variance.
+	farLabels  = 30
+	followedR2 = 0.9
 )
 
 // OfStream returns the warnings about a model of a stream. recent are the progressive scores of its latest rows, and
@@ -25,9 +27,6 @@ const (
 func OfStream(p *plan.Plan, recent, test *metric.Summary, drifted string) (all []param.Warning) {
 	if !p.Job.Model.About().Supervised() || recent.Weight == 0 {
 		return nil
-	}
-	if w := labelScale(p.Train.Statistics, recent); w != nil {
-		all = append(all, *w)
 	}
 	if w := downsampledTest(&Result{Plan: p, Summaries: map[plan.Set]*metric.Summary{plan.SetTest: test}}, recent); w != nil {
 		return append(all, *w)
@@ -46,22 +45,24 @@ func OfStream(p *plan.Plan, recent, test *metric.Summary, drifted string) (all [
 	return all
 }
 
-// labelScale warns of numeric labels that have left the range of the head of the stream.
-func labelScale(head *scaling.Statistics, recent *metric.Summary) *param.Warning {
-	if head == nil || recent.Kind != metric.Regression {
+// CheckLabelScale returns an error if a model has not followed numeric labels that have left the scale of the head of its
+// stream, to which its steps are fitted. recent are the progressive scores of the latest rows. The absolute error decides,
+// since single outliers would dominate the squared one.
+func CheckLabelScale(head *scaling.Statistics, recent *metric.Summary) error {
+	if head == nil || recent.Kind != metric.Regression || recent.Weight == 0 {
 		return nil
 	}
-	distance := math.Hypot(math.Sqrt(recent.M2/recent.Weight), recent.Mean-head.LabelMean)
-	from, rounding := "the mean of the head of the stream, where the standard deviation", 1e-6*math.Abs(head.LabelMean)
-	// head describes label minus offset, which recent does not record, so compare the prediction errors instead.
-	if head.Offset != nil {
-		distance, rounding = math.Sqrt(2*recent.Loss/recent.Weight), rounding+head.Offset.Resolution
-		from = "their predictions, and in the head of the stream the standard deviation of label minus offset"
+	rounding := 1e-6 * math.Abs(head.LabelMean)
+	if head.Offset != nil { // head then describes label minus offset
+		rounding += head.Offset.Resolution
 	}
-	if !(distance > farLabels*head.LabelDeviation+rounding) {
+	metrics := recent.Metrics()
+	if metrics["r2"] >= followedR2 || !(metrics["mae"] > farLabels*head.LabelDeviation+rounding) {
 		return nil
 	}
-	return warning("stream_label_scale", "the latest labels are typically %.3g from %s was %.3g, so the model learns too slowly: start from scratch on recent rows", distance, from, head.LabelDeviation)
+	return fmt.Errorf("the latest labels are typically %.3g from their predictions, but had a standard deviation of %.3g in "+
+		"the head of the stream; if their unit has changed on purpose, begin a new job at recent rows with "+
+		"data.train.start", metrics["mae"], head.LabelDeviation)
 }
 
 // streamNull is nullOf for rows of a stream, which are scored without class weights. The null model of a job with

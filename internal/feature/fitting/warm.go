@@ -309,9 +309,6 @@ func (w *warmStart) warnings() (all []param.Warning) {
 		all = append(all, param.Warningf("init_features_dropped", "the model of model.init has features that the data or the job now lacks, and their weights are dropped: %s: to keep them, give the data these columns and the job the same data.features",
 			feature.ListOf(w.dropped)))
 	}
-	if w.WarmStartModel != nil && w.Omitted {
-		all = append(all, param.Warningf("init_too_large", "the dictionaries of the model of model.init are too large to send with a job, so columns, means and idf are those of the new data alone: train both models with data.hash"))
-	}
 	return all
 }
 

@@ -13,7 +13,8 @@ import (
 type Threshold struct {
 	Value     *float64 // nil without model.threshold
 	Decisions []Decision
-	Warnings  []param.Warning
+	// Err says that no threshold does what the job asks for.
+	Err error
 }
 
 // ApplyThreshold determines the decision threshold that model.threshold asks for from a model's evaluation. It updates
@@ -64,8 +65,9 @@ func chooseThreshold(want *job.Threshold, sums map[plan.Set]*metric.Summary) (t 
 		found := fmt.Sprintf("precision %.4f, recall %.4f, f1 %.4f", cut.Precision, cut.Recall, cut.F1())
 		why := fmt.Sprintf("%s on the %s (%s)", goal, rows, found)
 		if cut.Precision < want.Precision {
-			why = fmt.Sprintf("it has the highest precision on the %s (%s)", rows, found)
-			t.Warnings = []param.Warning{param.Warningf("threshold_not_reached", "no threshold has a precision of %g on the %s, so the model has the one that comes closest, with %s: lower model.threshold.precision, or improve the model", want.Precision, rows, found)}
+			t.Err = param.Errorf(param.Invalid, "model.threshold.precision: no threshold reaches %g on the %s, where the "+
+				"closest one has %s: lower it, or improve the model", want.Precision, rows, found)
+			return t
 		}
 		if set == plan.SetTrain {
 			why += "; new rows may do worse: choose it on held-out rows with data.holdout"
@@ -73,7 +75,8 @@ func chooseThreshold(want *job.Threshold, sums map[plan.Set]*metric.Summary) (t 
 		t.Value, t.Decisions = &cut.Threshold, []Decision{{"model.threshold", cut.Threshold, why}}
 		return t
 	}
-	t.Warnings = []param.Warning{param.Warningf("threshold_not_reached", "no threshold can be chosen without positive rows, so the model has the default one: add positive rows, or set model.threshold to a number")}
+	t.Err = param.Errorf(param.Invalid, "model.threshold: none can be chosen without positive rows: add some, or set it "+
+		"to a number")
 	return t
 }
 

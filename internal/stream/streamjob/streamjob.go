@@ -161,6 +161,9 @@ type Scored struct {
 	Bad     int64
 	Unknown int64   // values of features that the model has no parameters for
 	Changed Changes `json:",omitzero"`
+	// Empty counts, for each field of JSON that nearly all rows of the head have, the usable rows of the shards in which
+	// it has no value at all. Only a trainer's report has it, and no sum.
+	Empty map[string]int64 `json:",omitempty"`
 	// Terms counts the text terms that were looked up in the vocabulary, and Dropped those that were not found.
 	Terms, Dropped int64           `json:",omitempty"`
 	Summary        *metric.Summary `json:",omitempty"`

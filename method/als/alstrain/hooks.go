@@ -241,7 +241,7 @@ func (Hooks) Warnings(r *selfcheck.Result) (all []param.Warning) {
 		if own > popular {
 			within = fmt.Sprintf(", which is within the sampling noise of ±%.4f", noise)
 		}
-		all = append(all, param.Warningf("not_above_popularity", "the %s %s is %.4f, and recommending the most popular items reaches %.4f%s: "+
+		all = append(all, param.Warningf(selfcheck.NotAbovePopularity, "the %s %s is %.4f, and recommending the most popular items reaches %.4f%s: "+
 			"leave out model.rank, model.l2 and model.alpha if they are set; otherwise many of the users are new, "+
 			"the log has too few events for each user, or the users' tastes differ too little",
 			set, ndcg, own, popular, within))

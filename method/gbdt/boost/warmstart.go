@@ -53,8 +53,8 @@ func newWarmStart(sample *choice.Sample, spans []feature.Span) (*warmStart, erro
 		return nil, err
 	}
 	w, before := &warmStart{Correction: plan.Correction(sample.Job)}, earlier.Transform.Layout().Spans()
-	if earlier.Omitted || sample.Train.Sparse != (before == nil) {
-		return nil, param.Errorf(param.Invalid, "the trees of model.init are for another data format, or their dictionaries are too large to send with a job: remove model.init")
+	if sample.Train.Sparse != (before == nil) {
+		return nil, param.Errorf(param.Invalid, "the trees of model.init are for another data format: remove model.init")
 	}
 	if sample.Train.Sparse {
 		place, _ := earlier.Place(sample.Train.Names, sample.Train.ZeroBased)

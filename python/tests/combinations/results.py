@@ -74,12 +74,7 @@ def check_quality(job):
     )
     # Early stopping watches the loss without class weights, so it prefers the least balanced epoch.
     require(
-        off
-        < (
-            0.5
-            if {"class_weight", "stop"} <= job.options or {"not_converged", "saved_model_worse"} & set(codes)
-            else 0.25
-        ),
+        off < (0.5 if {"class_weight", "stop"} <= job.options or "not_converged" in codes else 0.25),
         "calibrated",
         f"the mean is off by {off:.2f} standard deviations of the truth; warnings {codes}",
     )
@@ -90,7 +85,7 @@ def check_warnings(job):
         {"stream_bad_rows"} if job.has("bad_rows") else set()
     )
     if job.notes.get("gain", 1) < 0.5 or job.notes.get("off", 0) > 0.015:
-        fair |= {"mean_prediction", "saved_model_worse"}
+        fair.add("mean_prediction")
     if job.has("weights"):  # inference takes them for precisions, which these are not
         fair.add("overdispersion")
     if job.has("warm"):  # the earlier trees may leave nothing to learn

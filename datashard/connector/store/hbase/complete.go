@@ -3,6 +3,7 @@ package hbase
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -34,13 +35,18 @@ func (p *scanProgress) note(of rowFragment) {
 // isBehind reports whether the scan has passed a key. It is true for nil, the last key of an empty table.
 func (p *scanProgress) isBehind(key []byte) bool { return key == nil || bytes.Compare(p.next, key) > 0 }
 
-// scanAll calls do for all rows in a range. The scan only counts as complete once it has seen a row beyond the range,
-// or the table's last row. Until then it starts new scanners where the previous one stopped, and fails if they make no
-// progress.
+// scanAll calls do for all rows in a range that pass the table's filter.
 func (t *Table) scanAll(ctx context.Context, in keyRange, do func(rowFragment) error) error {
 	if t.where != "" {
 		return t.scanFiltered(ctx, in, do)
 	}
+	return t.scanEveryRow(ctx, in, "", do)
+}
+
+// scanEveryRow calls do for all rows in a range, through a filter that drops none of them, or "". The scan only counts as
+// complete once it has seen a row beyond the range, or the table's last row. Until then it starts new scanners where the
+// previous one stopped, and fails if they make no progress.
+func (t *Table) scanEveryRow(ctx context.Context, in keyRange, filter string, do func(rowFragment) error) error {
 	at := scanProgress{next: slices.Clone(in.start)}
 	var before []byte // the last key of the table at the attempt before
 	for {
@@ -49,8 +55,8 @@ func (t *Table) scanAll(ctx context.Context, in keyRange, do func(rowFragment) e
 			return err
 		}
 		rows, passed := at.rows, false
-		if err := t.scan(ctx, scannerSpec{StartRow: at.next, EndTime: t.end}, func(p rowFragment) error {
-			if passed = len(in.end) > 0 && bytes.Compare(p.key, in.end) >= 0; passed {
+		if err := t.scan(ctx, scannerSpec{StartRow: at.next, Filter: filter, EndTime: t.end}, func(p rowFragment) error {
+			if passed = in.endsBefore(p.key); passed {
 				return errEnough
 			}
 			at.note(p)
@@ -65,29 +71,68 @@ func (t *Table) scanAll(ctx context.Context, in keyRange, do func(rowFragment) e
 	}
 }
 
-// scanFiltered is scanAll for a table with a filter. A filter may legitimately drop the last rows, so completeness
-// cannot be verified, as Warnings says. It starts new scanners until one finds nothing more, which gets past a
-// transient failure, and lastKey detects a table that cannot be read at all.
+// firstCells is the filter that leaves one cell of each row.
+const firstCells = `{"type": "FirstKeyOnlyFilter"}`
+
+// scanFiltered is scanAll for a table with a filter. A filter may drop the last rows, so the end of its scanner proves
+// nothing. A scan of the keys after the last match then shows that the rest can be read, and new scanners get past a
+// transient failure, until one finds nothing more.
 func (t *Table) scanFiltered(ctx context.Context, in keyRange, do func(rowFragment) error) error {
-	goal, err := t.lastKey(ctx)
-	if err != nil {
-		return err
-	}
 	// These filters would return more rows with every new scanner, so only one is used.
 	once := strings.Contains(t.where, `"PageFilter"`) || strings.Contains(t.where, `"RandomRowFilter"`)
+	in = in.withinPrefixOf(t.where)
 	at := scanProgress{next: slices.Clone(in.start)}
-	for {
+	isReadable := false
+	for !in.endsBefore(at.next) {
 		rows := at.rows
-		if len(in.end) > 0 && bytes.Compare(at.next, in.end) >= 0 {
-			return nil
-		}
-		if err := t.scan(ctx, scannerSpec{StartRow: at.next, EndRow: in.end, Filter: t.where, EndTime: t.end}, func(p rowFragment) error {
+		spec := scannerSpec{StartRow: at.next, EndRow: in.end, Filter: t.where, EndTime: t.end}
+		err := t.scan(ctx, spec, func(p rowFragment) error {
 			at.note(p)
 			return do(p)
-		}); err != nil || once || at.rows == rows || at.isBehind(goal) {
+		})
+		if err != nil || isReadable && at.rows == rows {
+			return err
+		}
+		if !isReadable {
+			err = t.scanEveryRow(ctx, keyRange{at.next, in.end}, firstCells, func(rowFragment) error { return nil })
+			isReadable = true
+		}
+		if err != nil || once {
 			return err
 		}
 	}
+	return nil
+}
+
+// endsBefore reports whether a key is beyond the range.
+func (r keyRange) endsBefore(key []byte) bool {
+	return len(r.end) > 0 && bytes.Compare(key, r.end) >= 0
+}
+
+// withinPrefixOf narrows a range to the keys that a filter can match, if that is a PrefixFilter. The rest of a large table
+// then need not be read.
+func (r keyRange) withinPrefixOf(filter string) keyRange {
+	var f struct {
+		Type  string
+		Value []byte
+	}
+	if json.Unmarshal([]byte(filter), &f) != nil || f.Type != "PrefixFilter" {
+		return r
+	}
+	if bytes.Compare(f.Value, r.start) > 0 {
+		r.start = f.Value
+	}
+	end := slices.Clone(f.Value)
+	for len(end) > 0 && end[len(end)-1] == 0xff {
+		end = end[:len(end)-1]
+	}
+	if len(end) > 0 {
+		end[len(end)-1]++
+		if !r.endsBefore(end) {
+			r.end = end
+		}
+	}
+	return r
 }
 
 // lastKey returns the key of the table's last row, nil if there is none. It uses a stateless scan,

@@ -1,6 +1,7 @@
 package hbase
 
 import (
+	"encoding/base64"
 	"fmt"
 	"slices"
 	"strings"
@@ -47,14 +48,32 @@ func TestScannerEndsEarly(t *testing.T) {
 
 func TestFilteredScannerEndsEarly(t *testing.T) {
 	g, r := filled(t)
-	if w := opener.Open(t, r).(*Table).Warnings(); w != nil {
-		t.Errorf("without a filter: %v", w)
-	}
 	r.Where, r.Parts = anyRow, 2
 	x := opener.Open(t, r)
-	g.broken = map[string]int{"45": 1}
-	if got, w := storetest.Rows(t, x), x.(*Table).Warnings(); len(got) != 90 || len(w) != 1 {
-		t.Errorf("%d rows of 90; warnings: %v", len(got), w)
+	g.broken = map[string]int{"45": 2}
+	if got := storetest.Rows(t, x); len(got) != 90 {
+		t.Errorf("a passing failure: %d rows of 90", len(got))
+	}
+	g.broken["75"] = 100
+	err := x.Read(t.Context(), 1, func(*table.Batch) error { return nil })
+	if err == nil || !strings.Contains(err.Error(), `ends at the key "74"`) {
+		t.Errorf("a lasting failure: %v", err)
+	}
+}
+
+func TestRangeWithinPrefix(t *testing.T) {
+	for _, c := range []struct{ prefix, start, end, wantStart, wantEnd string }{
+		{"ab", "", "", "ab", "ac"},
+		{"ab", "ab5", "ab7", "ab5", "ab7"},
+		{"a\xff", "", "c", "a\xff", "b"},
+		{"\xff", "", "", "\xff", ""},
+		{"", "a", "", "a", ""},
+	} {
+		filter := fmt.Sprintf(`{"type": "PrefixFilter", "value": %q}`, base64.StdEncoding.EncodeToString([]byte(c.prefix)))
+		got := keyRange{[]byte(c.start), []byte(c.end)}.withinPrefixOf(filter)
+		if string(got.start) != c.wantStart || string(got.end) != c.wantEnd {
+			t.Errorf("%q: got %q", c, got)
+		}
 	}
 }
 

@@ -276,14 +276,6 @@ func (t *Table) Snapshot() string {
 	return "before " + time.UnixMilli(t.end).UTC().Format(time.RFC3339)
 }
 
-// Warnings says that the end of a filtered scan cannot be verified.
-func (t *Table) Warnings() []param.Warning {
-	if t.where == "" {
-		return nil
-	}
-	return []param.Warning{param.Warningf("scan_unverified", "%s: the HBase gateway reports a failed scan as complete, and with where this cannot be detected: if the gateway's log has ScannerResultGenerator errors, rows may be missing", t.server.Address)}
-}
-
 // Parts implements [store.Table].
 func (t *Table) Parts() int { return len(t.parts) }
 

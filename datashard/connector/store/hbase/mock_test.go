@@ -88,7 +88,7 @@ func (g *gateway) open(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "Forbidden", http.StatusForbidden)
 		return
 	}
-	if wish.Filter != "" && wish.Filter != anyRow {
+	if wish.Filter != "" && wish.Filter != anyRow && wish.Filter != firstCells {
 		http.Error(w, "no such filter", http.StatusBadRequest)
 		return
 	}
@@ -122,7 +122,7 @@ func (g *gateway) open(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusCreated)
 }
 
-// anyRow is the only filter that the gateway knows.
+// anyRow is the only filter that the gateway knows, besides firstCells.
 const anyRow = `{"type": "PrefixFilter", "value": ""}`
 
 // last answers a stateless scan for the last row.
