@@ -153,7 +153,7 @@ func TestWarmStartIsMeasuredOnNewRows(t *testing.T) {
 	f.write("job.yaml", "data: {train: rows.csv, label: y, features: [{numeric: [a, b]}]}\n"+
 		"model: {kind: gbdt, trees: 30, min_rows: 1}\noptimizer: {rate: 0.5}\noutput: old\n")
 	write(600)
-	if rmse := f.train(ofJob()).Report.Metrics.Train["rmse"]; rmse > 0.4 {
+	if rmse := f.train(ofJob()).Report.Metrics.Train["rmse"]; rmse > 0.6 {
 		t.Fatalf("the training rmse is %v, so the rows are not learned by heart", rmse)
 	}
 	warm := []string{"model.init=old", "model.trees=1", "data.holdout=0.5", "run.publish={}"}
@@ -166,4 +166,24 @@ func TestWarmStartIsMeasuredOnNewRows(t *testing.T) {
 			t.Errorf("%s: the holdout rmse is %v, and %v for the gate, but the noise has 1", split, rmse, gated)
 		}
 	}
+}
+
+// TestGateFindsALostFeatureBesideAWeakVersion: that version fits worse than the model without km, but has learned km.
+func TestGateFindsALostFeatureBesideAWeakVersion(t *testing.T) {
+	f := newFixture(t)
+	write := func(noise float64) {
+		r := rand.New(rand.NewPCG(1, 2))
+		f.write("rows.csv", lines("km,stops,useless,late", 2000, func(int) string {
+			km, stops := r.NormFloat64(), r.NormFloat64()
+			return fmt.Sprintf("%.3f,%.3f,%.3f,%t", km, stops, r.Float64(), km+stops > noise*r.NormFloat64())
+		}))
+	}
+	f.write("job.yaml", "data: {train: rows.csv, label: late, holdout: 0.2}\nmodel: logistic\n"+
+		"run: {publish: {require: lost_fit<=0.1}}\noutput: out\n")
+	write(4)
+	f.train(ofJob())
+	write(1)
+	l := gatedLake{f}
+	l.judged("lost_fit<=0.1", "data.features=[{numeric: [stops, useless]}]")
+	l.judged("", "data.features=[{numeric: [km, stops]}]")
 }

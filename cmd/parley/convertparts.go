@@ -42,7 +42,6 @@ func (o *convertOptions) stage(ctx context.Context, from, to string) error {
 	if m.Snapshot == nil {
 		display.Fprintf(os.Stderr, "%s does not support snapshots: rows written during the read may or may not be included\n", m.Source.Path)
 	}
-	printWarnings(m.Warnings)
 	return o.printParts(m, to, time.Since(began))
 }
 

@@ -2,12 +2,12 @@
 
     python experiments/daily/gate.py PARLEY flights flights-train.csv.gz WORK [--models NAMES] [--require TEXT]
     python experiments/daily/gate.py PARLEY pm25 pollution.csv WORK
+    python experiments/daily/gate.py PARLEY bikes hour.csv WORK
 
 The thirty periods have the incidents of month.py. On some of them, faults are also tried on a copy of the output.
-WORK/gate is replaced. The script needs pandas, pyarrow and scikit-learn, and exits with 1 if a check fails.
+WORK/gate/MODEL is replaced. The script needs pandas, pyarrow and scikit-learn, and exits with 1 if a check fails.
 """
 
-import argparse
 import json
 import shutil
 from collections import defaultdict
@@ -16,12 +16,13 @@ from pathlib import Path
 from typing import Any
 
 import pandas as pd
-from harness import REJECTED, Checks, Parley
+from harness import REJECTED, Checks, Parley, local_parley, table_parser
 from month import FEATURES, HOLDOUT, MODELS, REQUIRE, WINDOW, Flights, Step
 
 MOST_REJECTED = 2
 FAULT_DAYS = (3, 9, 15, 22, 28)
 KILOMETERS_PER_MILE = 1.609344
+HARMLESS = "weak feature"  # a job without it is tried like a fault, but should be published
 
 
 class Pollution(Flights):
@@ -34,10 +35,21 @@ class Pollution(Flights):
         self.days = [rows for _, rows in table.groupby(["year", "month"])]
 
 
+class Bikes(Flights):
+    """The hours of each fortnight in Washington, and whether more bikes were rented than in the median hour."""
+
+    def __init__(self, path: Path) -> None:
+        table = pd.read_csv(path)
+        table["departure"] = pd.to_datetime(table.pop("dteday"), format="%m/%d/%y") + pd.to_timedelta(table["hr"], "h")
+        table["late"] = (table["cnt"] > table["cnt"].median()).astype(int)
+        fortnights = (table["departure"] - table["departure"].min()).dt.days // 14
+        self.days = [rows for _, rows in table.groupby(fortnights)]
+
+
 @dataclass(frozen=True)
 class Table:
     periods: type[Flights]
-    features: list[dict[str, Any]]  # the strongest one first
+    features: list[dict[str, Any]]  # the strongest one first, and a weak one second
     measured: str  # the column that changes its unit
 
 
@@ -47,11 +59,22 @@ TABLES = {
         Pollution,
         [
             {"numeric": "DEWP"},
-            {"numeric": ["TEMP", "PRES", "Iws", "Is", "Ir"]},
+            {"numeric": "Is"},
+            {"numeric": ["TEMP", "PRES", "Iws", "Ir"]},
             {"category": "cbwd"},
             {"time": "departure", "parts": ["hour"]},
         ],
         "PRES",
+    ),
+    "bikes": Table(
+        Bikes,
+        [
+            {"category": "hr"},
+            {"numeric": "windspeed"},
+            {"numeric": ["temp", "hum", "workingday"]},
+            {"category": "weathersit"},
+        ],
+        "temp",
     ),
 }
 
@@ -65,7 +88,6 @@ class Trial:
     periods: Flights
 
     def write_job(self, model: dict[str, Any], require: str) -> None:
-        self.parley.directory.mkdir(parents=True)
         data = {
             "train": {"path": "lake", "last_partitions": WINDOW},
             "label": "late",
@@ -101,12 +123,14 @@ class Trial:
         """Returns whether each fault is rejected. The last one leaves the lake with the true rows."""
         rows = self.periods.rows(step.day)
         column = self.table.measured
+        strongest, weak, *others = self.table.features
         shuffled = rows["late"].sample(frac=1, random_state=1).to_numpy()
         faults = {
             "shuffled": (rows.assign(late=shuffled), []),
             "unit x 1000": (rows.assign(**{column: rows[column] * 1000}), []),
             "unit x 1.609": (rows.assign(**{column: rows[column] * KILOMETERS_PER_MILE}), []),
-            "lost feature": (rows, ["data.features=" + json.dumps(self.table.features[1:])]),
+            "lost feature": (rows, ["data.features=" + json.dumps([weak, *others])]),
+            HARMLESS: (rows, ["data.features=" + json.dumps([strongest, *others])]),
         }
         rejected = {}
         for what, (broken, overrides) in faults.items():
@@ -128,30 +152,24 @@ class Trial:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("parley", type=Path)
-    parser.add_argument("table", choices=TABLES)
-    parser.add_argument("file", type=Path)
-    parser.add_argument("work", type=Path)
+    parser = table_parser(__doc__, TABLES)
     parser.add_argument("--models", default=",".join(MODELS), help="default: %(default)s")
     parser.add_argument("--require", default=REQUIRE)
     parser.add_argument("--fault-days", type=int, nargs="*", default=list(FAULT_DAYS))
     options = parser.parse_args()
 
-    work = options.work.resolve() / "gate"
-    shutil.rmtree(work, ignore_errors=True)
     table = TABLES[options.table]
     periods = table.periods(options.file)
     checks = Checks()
     for name in options.models.split(","):
         print(f"\n{name}")
-        trial = Trial(Parley(options.parley.resolve(), work / name, s3_port=1), table, periods)  # it uses no S3
+        trial = Trial(local_parley(options.parley, options.work / "gate" / name), table, periods)
         trial.write_job(MODELS[name][0], options.require)
         rejected = trial.play(options.fault_days)
         del rejected["missing"]  # that run repeats the one before it
         del rejected["not repaired"]  # its own rows are good, and those of the day before are not
         for what, runs in rejected.items():
-            most = {"good": MOST_REJECTED, "late rows": 0}.get(what)
+            most = {"good": MOST_REJECTED, "late rows": 0, HARMLESS: 1}.get(what)
             holds = all(runs) if most is None else sum(runs) <= most
             checks.check(holds, f"{name}, {what}: {sum(runs)} of {len(runs)} are rejected")
     checks.exit()

@@ -1,11 +1,13 @@
-"""What month.py and kills.py share: the command, the S3 server and a report of checks."""
+"""What the scripts here share: the command, the S3 server and a report of checks."""
 
+import argparse
 import json
 import os
+import shutil
 import socket
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -79,6 +81,23 @@ class Parley:
     def versions(self, output: str) -> list[dict[str, Any]]:
         """Returns the versions of an output, oldest first."""
         return list(json.loads(self.run("model", "versions", output, "--json").stdout))
+
+
+def table_parser(description: str | None, tables: Iterable[str]) -> argparse.ArgumentParser:
+    """Returns the parser of a script that takes PARLEY TABLE FILE WORK."""
+    parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("parley", type=Path)
+    parser.add_argument("table", choices=list(tables))
+    parser.add_argument("file", type=Path)
+    parser.add_argument("work", type=Path)
+    return parser
+
+
+def local_parley(binary: Path, directory: Path) -> Parley:
+    """Empties a directory, and returns the command for jobs in it that use no S3."""
+    shutil.rmtree(directory, ignore_errors=True)
+    directory.mkdir(parents=True)
+    return Parley(binary.resolve(), directory.resolve(), s3_port=1)
 
 
 @contextmanager

@@ -1,20 +1,18 @@
 """Retrains every month on seasonal tables, with model.start_from and from scratch, and compares them on the next month.
 
     python experiments/daily/seasons.py PARLEY bikes hour.csv WORK [--window 6]
-    python experiments/daily/seasons.py PARLEY walmart walmart-train.csv WORK
+    python experiments/daily/seasons.py PARLEY walmart walmart.csv WORK
 
 WORK/seasons is replaced. The script needs pandas, and exits with 1 if an RMSE is over 2% above that from scratch.
 """
 
-import argparse
 import json
-import shutil
 from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
 import pandas as pd
-from harness import Checks, Parley
+from harness import Checks, Parley, local_parley, table_parser
 
 MOST_EXCESS = 0.02
 # The column of the date and its format, the label, and the features.
@@ -51,29 +49,28 @@ def next_rmse(parley: Parley, output: str, month: str, following: str, *override
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("parley", type=Path)
-    parser.add_argument("table", choices=TABLES)
-    parser.add_argument("file", type=Path)
-    parser.add_argument("work", type=Path)
+    parser = table_parser(__doc__, TABLES)
     parser.add_argument("--window", type=int, default=6, help="in months; default: %(default)s")
-    parser.add_argument("--months", type=int, default=13, help="how often to train; default: %(default)s")
+    parser.add_argument("--gbdt-rate", type=float, help="its optimizer.rate; a high one needs fewer trees")
     options = parser.parse_args()
 
-    work = options.work.resolve() / "seasons"
-    shutil.rmtree(work, ignore_errors=True)
+    parley = local_parley(options.parley, options.work / "seasons")
+    work = parley.directory
     column, notation, label, features = TABLES[options.table]
     months = write_months(options.file, column, notation, work / "lake")
-    months = months[options.window - 1 :][: options.months + 1]
-    parley = Parley(options.parley.resolve(), work, s3_port=1)  # it uses no S3
+    months = months[options.window - 1 :]
     checks = Checks()
     for name, model in MODELS.items():
         data = {"train": {"path": "lake", "last_partitions": options.window}, "label": label, "features": features}
-        (work / "job.yaml").write_text(json.dumps({"data": data, "model": model}))
+        job: dict[str, Any] = {"data": data, "model": model}
+        if name == "gbdt" and options.gbdt_rate:
+            job["optimizer"] = {"rate": options.gbdt_rate}
+        (work / "job.yaml").write_text(json.dumps(job))
         excess = []
         for month, following in pairwise(months):
             warm = next_rmse(parley, name, month, following, f"model.start_from={name}")
             excess.append(warm / next_rmse(parley, "scratch", month, following) - 1)
+            print(f"{name}, {following}: {excess[-1]:+.2%}", flush=True)
         claim = f"{name}: in {len(excess)} months, the RMSE differs by {min(excess):+.2%} to {max(excess):+.2%}"
         checks.check(max(excess) <= MOST_EXCESS, claim)
     checks.exit()

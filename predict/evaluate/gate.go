@@ -78,7 +78,7 @@ func (g Gate) Compare(ctx context.Context) (c *artifact.Comparison, err error) {
 			return nil, err
 		}
 	}
-	return c, cmp.Or(g.addSignal(ctx, c, newest), g.addLostFit(c))
+	return c, cmp.Or(g.addSignal(ctx, c, newest), g.addLostFit(ctx, c))
 }
 
 // WhyIncomparable says why the current version is not measured, whatever the rows are, or returns "". The code of a custom

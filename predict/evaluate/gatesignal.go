@@ -1,20 +1,17 @@
 package evaluate
 
-// This file has two measures for weak models, whose metrics vary more from day to day than a fault changes them.
+// This file has a measure for weak models, whose metrics vary more from day to day than a fault changes them.
 
 import (
 	"cmp"
 	"context"
 	"math"
-	"reflect"
-	"slices"
 
 	"parley/datashard/holdout"
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/related"
 	"parley/internal/diagnostics/require"
 	"parley/internal/feature"
-	"parley/internal/linalg"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/predict/offline"
@@ -75,13 +72,16 @@ func (s *labeledSample) add(b *offline.Batch, outcomes []metric.Outcome) {
 			continue
 		}
 		s.labels = append(s.labels, float64(b.Features.Labels[row]))
-		s.columns[0] = append(s.columns[0], o.Margin+o.Prediction+float64(o.Predicted)) // each kind sets some of these
+		s.columns[0] = append(s.columns[0], scoreOf(&o))
 		for i := range b.Inputs {
 			s.isCategory[1+i] = b.Inputs[i].Type == "category"
 			s.columns[1+i] = append(s.columns[1+i], s.valueOf(&b.Inputs[i], row))
 		}
 	}
 }
+
+// scoreOf returns a number that orders predictions. Each kind of model sets some of its terms.
+func scoreOf(o *metric.Outcome) float64 { return o.Margin + o.Prediction + float64(o.Predicted) }
 
 func (s *labeledSample) valueOf(in *feature.InputValues, row int) float64 {
 	switch {
@@ -110,42 +110,4 @@ func (s *labeledSample) signal() (most float64) {
 		most = max(most, related.Dependence(ranks, column, groups))
 	}
 	return most
-}
-
-// addLostFit measures require.LostFit. The training metrics of both models are those of a whole window, so the weather of
-// one day does not decide them. They also vary with the regularization, and so count only if the features have changed.
-func (g Gate) addLostFit(c *artifact.Comparison) error {
-	if g.Current == nil || !g.Candidate.Job.MeasuresSignal() {
-		return nil
-	}
-	own, err := g.Candidate.Stored.UnindexedTransform()
-	if err != nil {
-		return err
-	}
-	other, err := g.Current.Stored.UnindexedTransform()
-	if err != nil {
-		return err
-	}
-	if slices.Equal(own.FeatureInputs(), other.FeatureInputs()) &&
-		reflect.DeepEqual(g.Candidate.Job.Data.Features, g.Current.Job.Data.Features) {
-		c.Measures[require.LostFit] = 0
-		return nil
-	}
-	now, was := g.Candidate.Stored.Metrics.Train, g.Current.Stored.Metrics.Train
-	has := func(name string) bool { return now[name] != 0 && was[name] != 0 }
-	var kept float64
-	switch loss := lossOf(g.Candidate).Metrics[0]; {
-	case has("auc"):
-		kept = (now["auc"] - 0.5) / (was["auc"] - 0.5)
-	case has("r2"):
-		kept = now["r2"] / was["r2"]
-	case has(loss):
-		kept = was[loss] / now[loss]
-	default: // the two models have no metric in common
-		return nil
-	}
-	if linalg.FiniteScalar(kept) {
-		c.Measures[require.LostFit] = max(0, 1-kept)
-	}
-	return nil
 }

@@ -32,9 +32,19 @@ func (silentWatcher) Status(*parleyv1.JobStatus) {}
 // train runs a job in this process. data and model are the keys of these sections of the job file.
 func train(t *testing.T, path, data, model string) (*predict.Scorer, *artifact.Report) {
 	t.Helper()
+	return trainJob(t, loadJob(t, path, data, model))
+}
+
+func loadJob(t *testing.T, path, data, model string, overrides ...string) *job.Job {
+	t.Helper()
 	text := fmt.Sprintf("{data: {train: %q, %s}, model: {%s}, output: %q}", path, data, model, t.TempDir())
-	j, err := job.Load(write(t, "job.yaml", text), nil)
+	j, err := job.Load(write(t, "job.yaml", text), overrides)
 	must(t, err)
+	return j
+}
+
+func trainJob(t *testing.T, j *job.Job) (*predict.Scorer, *artifact.Report) {
+	t.Helper()
 	cluster, err := node.NewEmbedded(1, 1, "0.0.0", nil, slog.New(slog.DiscardHandler))
 	must(t, err)
 	var running sync.WaitGroup
@@ -52,9 +62,9 @@ func train(t *testing.T, path, data, model string) (*predict.Scorer, *artifact.R
 	must(t, err)
 	report := new(artifact.Report)
 	if json.Unmarshal(outcome.GetReport(), report) != nil {
-		t.Fatalf("%s: %v", text, outcome)
+		t.Fatalf("%s: %v", j.Canonical(), outcome)
 	}
-	stored, err := cl.Fetch(ctx, id, outcome.GetModel(), j.Output, true)
+	stored, err := cl.Fetch(ctx, id, outcome.GetModel(), t.TempDir(), true)
 	must(t, err)
 	scorer, err := predict.NewScorer(stored)
 	must(t, err)

@@ -9,11 +9,11 @@ import (
 
 func TestLabelScaleWithOffset(t *testing.T) {
 	head := &scaling.Statistics{LabelMean: 500, LabelDeviation: 0.01, Offset: &scaling.RowOffset{InLabel: true}}
-	if w := labelScale(head, regression(1, 0.01)); w != nil {
-		t.Errorf("a good fit: %v", w)
+	if err := CheckLabelScale(head, regression(1, 0.01)); err != nil {
+		t.Errorf("a good fit: %v", err)
 	}
-	if labelScale(head, regression(1, 5)) == nil {
-		t.Error("errors of 500 deviations get no warning")
+	if CheckLabelScale(head, regression(1, 5)) == nil {
+		t.Error("errors of 500 deviations are accepted")
 	}
 }
 
