@@ -187,3 +187,13 @@ func TestGateFindsALostFeatureBesideAWeakVersion(t *testing.T) {
 	l.judged("lost_fit<=0.1", "data.features=[{numeric: [stops, useless]}]")
 	l.judged("", "data.features=[{numeric: [km, stops]}]")
 }
+
+func TestPrecisionOutOfReachIsRefused(t *testing.T) {
+	f := newFixture(t)
+	f.write("rows.csv", lines("x,y", 400, func(i int) string { return fmt.Sprintf("%d,%t", i%2, i%6 > 2) }))
+	f.write("job.yaml", "data: {train: rows.csv, label: y, holdout: 0.5}\nmodel: logistic\noutput: out\n")
+	_, err := f.try(t.Context(), ofJob("model.threshold.precision=0.9"))
+	f.failed(err, exit.Failed, "model.threshold.precision: no threshold reaches 0.9")
+	f.equal("a model is saved", exists("out/model"), false)
+	f.train(ofJob("model.threshold.precision=0.55").resuming())
+}

@@ -68,13 +68,18 @@ func packEarlier(m *artifact.Model, report *artifact.Report) (string, error) {
 		w := report.Window
 		e.Partitions = &feature.Partitions{Path: earlier.Data.Train.Path.String(), Key: w.Key, First: w.First, Last: w.Last}
 	}
+	return packWithin(e, job.MaxEarlier)
+}
+
+// packWithin packs a description, which must not exceed limit bytes.
+func packWithin(e *feature.WarmStartModel, limit int) (string, error) {
 	packed, err := e.Pack()
-	if err != nil || len(packed) <= job.MaxEarlier {
+	if err != nil || len(packed) <= limit {
 		return packed, err
 	}
 	return "", param.Errorf(param.Invalid, "the model is too large for a warm start, with %d MB of dictionaries and terms "+
 		"where the limit is %d MB: retrain on all rows with model.start_from, or train both models with data.hash",
-		len(packed)>>20, job.MaxEarlier>>20)
+		len(packed)>>20, limit>>20)
 }
 
 // adopt checks that the job has the model's kind and compatible features, and makes the job use the model's

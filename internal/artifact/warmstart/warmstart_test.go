@@ -101,3 +101,14 @@ func setNonzero(v reflect.Value) {
 		v.Set(reflect.ValueOf(1).Convert(v.Type()))
 	}
 }
+
+func TestLargeDictionariesAreRefused(t *testing.T) {
+	e := panics.Must(panics.Must(artifact.Open(cities)).Earlier())
+	size := len(panics.Must(e.Pack()))
+	if _, err := packWithin(e, size); err != nil {
+		t.Error(err)
+	}
+	if _, err := packWithin(e, size-1); param.KindOf(err) != param.Invalid || !strings.Contains(err.Error(), "data.hash") {
+		t.Errorf("the error is %v", err)
+	}
+}
