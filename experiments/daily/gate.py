@@ -3,6 +3,7 @@
     python experiments/daily/gate.py PARLEY flights flights-train.csv.gz WORK [--models NAMES] [--require TEXT]
     python experiments/daily/gate.py PARLEY pm25 pollution.csv WORK
     python experiments/daily/gate.py PARLEY bikes hour.csv WORK
+    python experiments/daily/gate.py PARLEY walmart walmart.csv WORK
 
 The thirty periods have the incidents of month.py. On some of them, faults are also tried on a copy of the output.
 WORK/gate/MODEL is replaced. The script needs pandas, pyarrow and scikit-learn, and exits with 1 if a check fails.
@@ -46,6 +47,15 @@ class Bikes(Flights):
         self.days = [rows for _, rows in table.groupby(fortnights)]
 
 
+class Sales(Flights):
+    """The departments of some Walmart stores in each week, and whether they sold more than the median."""
+
+    def __init__(self, path: Path) -> None:
+        table = pd.read_csv(path, parse_dates=["Date"]).rename(columns={"Date": "departure"})
+        table["late"] = (table["Weekly_Sales"] > table["Weekly_Sales"].median()).astype(int)
+        self.days = [rows for _, rows in table.groupby("departure")]
+
+
 @dataclass(frozen=True)
 class Table:
     periods: type[Flights]
@@ -75,6 +85,16 @@ TABLES = {
             {"category": "weathersit"},
         ],
         "temp",
+    ),
+    "walmart": Table(
+        Sales,
+        [
+            {"category": "Dept"},
+            {"numeric": "Fuel_Price"},
+            {"numeric": ["Size", "Temperature", "CPI"]},
+            {"category": ["Store", "IsHoliday"]},
+        ],
+        "Size",
     ),
 }
 

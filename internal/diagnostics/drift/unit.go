@@ -78,7 +78,8 @@ func (c *Column) ChangeOfUnit(values, earlier []float64) string {
 	now := decilesOf(values)
 	was := c.deciles()
 	isFilled := values[0] == values[len(values)-1] && isFiller(values[0], &was, earlier)
-	isConverted := len(values) >= minShapeRows && (isRescaled(&was, &now) || isOtherDegrees(&was, &now))
+	isScaled := isRescaled(&was, &now) && !isGradual(earlier, &now)
+	isConverted := len(values) >= minShapeRows && (isScaled || isOtherDegrees(&was, &now))
 	if !isFilled && !isConverted && !isFar(&was, &now) {
 		return ""
 	}
@@ -154,13 +155,7 @@ func isRescaled(was, now *deciles) bool {
 	if !was.varies() {
 		return false
 	}
-	var ratios []float64
-	for i, x := range was {
-		if x != 0 {
-			ratios = append(ratios, now[i]/x)
-		}
-	}
-	slices.Sort(ratios)
+	ratios := ratiosOf(was, now)
 	factor := ratios[len(ratios)/2]
 	size := max(factor, 1/factor)
 	if factor <= 0 || size < leastFactor {
@@ -173,6 +168,33 @@ func isRescaled(was, now *deciles) bool {
 		return false
 	}
 	return converts(was, now, tolerance, func(x float64) float64 { return x / factor })
+}
+
+// ratiosOf returns the sorted ratios of the new deciles to those of the earlier ones that are not 0.
+func ratiosOf(was, now *deciles) (ratios []float64) {
+	for i, x := range was {
+		if x != 0 {
+			ratios = append(ratios, now[i]/x)
+		}
+	}
+	slices.Sort(ratios)
+	return ratios
+}
+
+// isGradual reports whether the new deciles are near those of the values just before them, which it sorts. A unit changes
+// at once, whereas autumn takes weeks to bring the temperatures of a summer's window down by the same factor.
+func isGradual(before []float64, now *deciles) bool {
+	const mostStep = 1.4 // it leaves the 1.609 of miles and kilometers room for the differences between days
+	if len(before) < minShapeRows {
+		return false
+	}
+	last := decilesOf(before)
+	if !last.varies() {
+		return false
+	}
+	ratios := ratiosOf(&last, now)
+	step := ratios[len(ratios)/2]
+	return 1/mostStep < step && step < mostStep
 }
 
 // isOtherDegrees reports whether the new deciles are the earlier ones in Fahrenheit for Celsius, or the reverse. No other

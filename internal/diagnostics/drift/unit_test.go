@@ -51,6 +51,7 @@ func TestChangeOfUnit(t *testing.T) {
 		{"the same", amounts(1), amounts(1), 2000, false},
 		{"inflation", amounts(1), amounts(1.2), 2000, false},
 		{"a warm day", normal(10, 4), normal(22, 2), 2000, false},
+		{"autumn", normal(20, 4), normal(12.5, 2.5), 2000, false},
 		{"a calm day", amounts(10), normal(1.5, 0.3), 2000, false},
 		{"a rainy day", mixed(0.15, amounts(0.1), zero), amounts(10), 2000, false},
 		{"a dry day", mixed(0.6, amounts(1), zero), zero, 2000, false},
@@ -61,8 +62,11 @@ func TestChangeOfUnit(t *testing.T) {
 		column := numberColumn(slices.Sorted(slices.Values(draw(c.was, 5000))), 0)
 		column.Type = "number"
 		earlier := draw(c.was, 500)
-		if c.name == "the next year" { // each file has one day
+		switch c.name {
+		case "the next year": // each file has one day
 			earlier = draw(integers(365, 1), 500)
+		case "autumn":
+			earlier = draw(normal(16, 2), 500)
 		}
 		if got := column.ChangeOfUnit(draw(c.now, c.rows), earlier); (got != "") != c.changed {
 			t.Errorf("%s: got %q", c.name, got)
