@@ -29,6 +29,7 @@ func TestShareOfBlend(t *testing.T) {
 	labels := sum(sum(a, weights{1, 1}, b), weights{1, 2}, normal())
 	for name, c := range map[string]struct{ own, other weights }{
 		"a lost feature":            {weights{0, 1}, weights{1, 1}},
+		"both are lopsided":         {weights{1, 0.2}, weights{0.5, 1}},
 		"the other one is shrunk":   {weights{0, 1}, weights{0.01, 0.001}},
 		"the other one has lost it": {weights{1, 1}, weights{0, 1}},
 		"the same model":            {weights{1, 0.5}, weights{1, 0.5}},
