@@ -197,3 +197,11 @@ func TestPrecisionOutOfReachIsRefused(t *testing.T) {
 	f.equal("a model is saved", exists("out/model"), false)
 	f.train(ofJob("model.threshold.precision=0.55").resuming())
 }
+
+func TestGatePassesLateRowsOfOneClass(t *testing.T) {
+	l := newGatedLake(t)
+	l.add(2, "late", 100, func(d *delivery) { d.late = true })
+	l.judged("")
+	l.add(4, "a", 400, func(d *delivery) { d.late = true })
+	l.judged("in dt=2026-03-04 it has the same value in all rows")
+}

@@ -4,6 +4,7 @@ package evaluate
 // them: the candidate has learned from the same fault, and so copes with it better than the current version.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -49,12 +50,7 @@ func newFiles(train *plan.Manifest, m *artifact.Model) (runs []fileRun) {
 		if f.Rows == 0 || !isListed || slices.Contains(m.TrainedFiles, f.Fingerprint()) {
 			continue
 		}
-		place := "the new rows"
-		if w := train.Window; w != nil {
-			if value, _ := partition.PathOf(f.Path).Value(w.Key); partition.IsTime(value) {
-				place = w.Key + "=" + value
-			}
-		}
+		place := cmp.Or(timePartitionOf(train, f), "the new rows")
 		if n := len(runs); n == 0 || runs[n-1].end != i || runs[n-1].place != place {
 			runs = append(runs, fileRun{first: i, rows: offline.Unit{First: row - f.Rows}, place: place})
 		}
@@ -63,6 +59,23 @@ func newFiles(train *plan.Manifest, m *artifact.Model) (runs []fileRun) {
 		last.rows.Rows += f.Rows
 	}
 	return runs
+}
+
+// timePartitionOf returns the partition of a file as KEY=VALUE, or "" unless the window is one of times.
+func timePartitionOf(train *plan.Manifest, f plan.File) string {
+	if w := train.Window; w != nil {
+		if value, _ := partition.PathOf(f.Path).Value(w.Key); partition.IsTime(value) {
+			return w.Key + "=" + value
+		}
+	}
+	return ""
+}
+
+// hasLearnedFrom reports whether a model was trained on some file of a partition of times.
+func hasLearnedFrom(train *plan.Manifest, m *artifact.Model, place string) bool {
+	return slices.ContainsFunc(train.Files, func(f plan.File) bool {
+		return timePartitionOf(train, f) == place && slices.Contains(m.TrainedFiles, f.Fingerprint())
+	})
 }
 
 // lastLearnedFile returns the last file with rows that a model was trained on, if the data still has one.
@@ -180,7 +193,9 @@ func (g Gate) changedInputs(ctx context.Context) (map[string]string, error) {
 		for _, in := range inputs {
 			note(in.Name, samples[place].change(in, new(columns[in.Name]), earlier))
 		}
-		if g.comparesLabels() {
+		// The late rows of a day may well have one class, as conversions do that arrive after their clicks.
+		isLateClass := len(g.Current.Stored.Labels) > 0 && hasLearnedFrom(g.Manifest, g.Current.Stored, place)
+		if g.comparesLabels() && !isLateClass {
 			note(g.labelName(), g.changeOfLabels(samples[place].labels, earlier.labels))
 		}
 	}
