@@ -300,7 +300,11 @@ func (b *checkpointer) stopTimeout() time.Duration {
 	// mostSeconds bounds the extra time, so that a stop request ends within minutes whatever the size of the model.
 	const mostSeconds = 300
 	p := b.data.plan
-	if p == nil || b.over() || !p.Wide() && !b.onNodes() { // ReleaseData leaves only a stub of the plan
+	if p == nil || b.over() { // ReleaseData leaves only a stub of the plan
+		return b.limits.Checkpoint
+	}
+	// A job's first checkpoint also has its dictionaries, which are of about the size of the parameters.
+	if !p.Wide() && !b.onNodes() && !p.Train.HasLargeTransform() {
 		return b.limits.Checkpoint
 	}
 	keys := int64(p.Keys)

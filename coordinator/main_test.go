@@ -62,6 +62,7 @@ type fixture struct {
 	names    []param.NodeID // in order of joining
 	events   []Event
 	found    []FoundCheckpoint      // by a probe
+	fitted   []RecallResponse       // the files of their fitted data
 	blind    map[param.NodeID]error // what probes meet
 	stuck    error                  // what moves of ranges meet
 	scoreOf  func(param.Version) float64
@@ -158,6 +159,10 @@ func (f *fixture) one(id param.NodeID) bool {
 		f.Step(f.now, id, CreateRangesResponse{o.Create.Era, nil})
 	case o.Probe != nil:
 		f.Step(f.now, id, ProbeStorageResponse{Found: f.found, Err: f.blind[id]})
+	case o.Recall != nil && o.Recall.From == nil:
+		f.Step(f.now, id, RecallResponse{Found: f.found})
+	case o.Recall != nil:
+		f.Step(f.now, id, f.fitted[o.Recall.File])
 	case o.Route != nil:
 		for w, term := range n.terms {
 			if term < o.Route.Floor {

@@ -24,11 +24,12 @@ import (
 	"parley/internal/plan"
 )
 
-// mayMigrate reports whether the job is of an earlier release, and looks for its checkpoints. A job that publishes
-// starts over instead.
+// mayMigrate reports whether the job looks for checkpoints whose settings this release may not choose: it is of an
+// earlier release, or has its fitted data from one of them. A job that publishes starts over instead.
 func (t *trainingWorkflow) mayMigrate() bool {
 	b := t.checkpoints
-	return t.submitted.Run.Rules != job.RunRules && b.offReason == "" && b.searchesCheckpoints() && !t.job.Publishes()
+	isBegun := t.submitted.Run.Rules != job.RunRules || t.hasRecalled
+	return isBegun && b.offReason == "" && b.searchesCheckpoints() && !t.job.Publishes()
 }
 
 // migrate resumes a job from checkpoints that were written under earlier training rules (job.RunRules), and reports

@@ -67,6 +67,8 @@ type Order struct {
 	Ranges []param.RangeID
 	// Probe has a server test its access to the checkpoint location.
 	Probe *ProbeStorageOrder
+	// Recall has a server read from the checkpoints, for a job that has no plan yet.
+	Recall *RecallOrder
 	// Route tells a trainer where the ranges are.
 	Route *RouteOrder
 	// Yield has a server hand a range over to another.

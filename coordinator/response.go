@@ -74,6 +74,8 @@ type FoundCheckpoint struct {
 	Head *plan.Manifest
 	// FirstFit has the results of the first fit of data.refit, if the checkpoint is of the second. Otherwise it is nil.
 	FirstFit *FirstFit
+	// FittedFor is the encoded job, as it was submitted, whose fitted data it has. It is nil if it has none.
+	FittedFor []byte
 
 	// Spec is the encoded job, with the settings that were chosen for it. Together with the following fields, it
 	// identifies a checkpoint of an earlier release, whose PlanHash does not match the one that this release computes.

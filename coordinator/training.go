@@ -33,6 +33,9 @@ type trainingWorkflow struct {
 	jobParts
 	// fitter runs the phase Fitting.
 	fitter fitter
+	// recall is nil unless the fitted data is being read from a checkpoint, and hasRecalled says that it was.
+	recall      *dataRecall
+	hasRecalled bool
 	// stopping knows the round at which training ends.
 	stopping earlyStopping
 	// trials is the hyperparameter search, and zero if there is none.
@@ -72,7 +75,12 @@ func (t *trainingWorkflow) advance() {
 			t.scan.advance(t.placement)
 		}
 	case Fitting:
-		t.fitter.advance()
+		if t.recall != nil {
+			t.askToRecall()
+		}
+		if t.phase == Fitting {
+			t.fitter.advance()
+		}
 	default:
 		// A pause or a cut is a round at which all workers are told to end. If one had passed it already, checkPause
 		// gives the pause up, and postponeCut chooses a later cut. nextHalt is the round of the pause, or else the
@@ -135,7 +143,7 @@ func (t *trainingWorkflow) tick() {
 func (t *trainingWorkflow) handle(from *member, r Response) {
 	switch r := r.(type) {
 	case ScanResponse:
-		t.fitter.start(r)
+		t.startFitting(r)
 	case FitResponse:
 		t.fitter.add(from, r)
 	case ProbeStorageResponse:
@@ -178,8 +186,12 @@ func (t *trainingWorkflow) progress() progress {
 	return p
 }
 
-// lose does nothing, since the workflow has no requests beside the units, which the Machine reassigns.
-func (t *trainingWorkflow) lose(param.NodeID) {}
+// lose has the order of a recall repeated. The Machine reassigns the units.
+func (t *trainingWorkflow) lose(node param.NodeID) {
+	if t.recall != nil && t.recall.server == node {
+		t.recall.server = ""
+	}
+}
 
 // rewind drops the evaluation and the pause, which were of the lost parameters.
 func (t *trainingWorkflow) rewind() {
@@ -191,6 +203,7 @@ func (t *trainingWorkflow) rewind() {
 func (t *trainingWorkflow) release() {
 	t.trials = trialSearch{}
 	t.fitter.fitting = nil
+	t.recall = nil
 	t.firstFit = nil
 }
 
@@ -240,6 +253,8 @@ func (t *trainingWorkflow) tunes() bool {
 // waitsFor explains the phases Fitting and Evaluating.
 func (t *trainingWorkflow) waitsFor() (owner, why string) {
 	switch {
+	case t.recall != nil:
+		return string(t.recall.server), "reads the fitted features from a checkpoint"
 	case t.tunes():
 		return orTrainer(t.units.readers(), "tunes the hyperparameters")
 	case t.phase == Fitting && t.fitter.fitting.concluding:

@@ -39,6 +39,8 @@ func decode(m *parleyv1.AgentMessage) (response coordinator.Response, err error)
 		response = coordinator.CreateRangesResponse{Era: int(b.Created.GetEra()), Err: rpc.FromFault(b.Created.GetFault())}
 	case *parleyv1.AgentMessage_Probed:
 		response = decodeProbed(b.Probed)
+	case *parleyv1.AgentMessage_Recalled:
+		response = decodeRecalled(b.Recalled)
 	case *parleyv1.AgentMessage_Yielded:
 		response = coordinator.MoveRangeResponse{
 			Range: param.RangeID(b.Yielded.GetRange()),
@@ -228,30 +230,37 @@ func decodeScanned(m *parleyv1.Scanned) (p coordinator.ScanResponse, err error) 
 	return p, nil
 }
 
-// decodeProbed converts the checkpoints that a server has found at the checkpoint location. Each may have a
-// checkpointExtra, in which a coordinator has noted what it needs to resume the job, such as the validation scores.
+// decodeProbed converts the checkpoints that a server has found at the checkpoint location.
 func decodeProbed(m *parleyv1.Probed) coordinator.ProbeStorageResponse {
 	p := coordinator.ProbeStorageResponse{Damaged: m.GetDamaged(), Err: rpc.FromFault(m.GetFault())}
 	_ = json.Unmarshal(m.GetVersions(), &p.Versions) // only a stream job has any
-	for _, f := range m.GetFound() {
-		var x checkpointExtra
-		json.Unmarshal(f.GetExtra(), &x) // a checkpoint may have none
-		p.Found = append(p.Found, coordinator.FoundCheckpoint{
-			Ranges:     int(f.GetRanges()),
-			Checkpoint: decodeCheckpointName(f.GetName()),
-			PlanHash:   f.GetPlanHash(),
-			Scores:     x.Scores,
-			FirstFit:   x.FirstFit,
-			Stream:     x.Stream,
-			Head:       unpackManifest(x.Head),
-			Optional:   f.GetOptional(),
-			Spec:       f.GetSpec(),
-			DataHash:   f.GetDataHash(),
-			Keys:       param.Key(f.GetKeys()),
-			Rounds:     param.Round(f.GetRounds()),
-		})
-	}
+	p.Found = buffer.Map(m.GetFound(), decodeFound)
 	return p
+}
+
+// decodeFound converts a checkpoint. It may have a checkpointExtra, in which a coordinator has noted what it needs to
+// resume the job, such as the validation scores.
+func decodeFound(f *parleyv1.Found) coordinator.FoundCheckpoint {
+	var x checkpointExtra
+	json.Unmarshal(f.GetExtra(), &x) // a checkpoint may have none
+	if !f.GetFitted() {
+		x.FittedFor = nil
+	}
+	return coordinator.FoundCheckpoint{
+		Ranges:     int(f.GetRanges()),
+		Checkpoint: decodeCheckpointName(f.GetName()),
+		PlanHash:   f.GetPlanHash(),
+		Scores:     x.Scores,
+		FirstFit:   x.FirstFit,
+		FittedFor:  x.FittedFor,
+		Stream:     x.Stream,
+		Head:       unpackManifest(x.Head),
+		Optional:   f.GetOptional(),
+		Spec:       f.GetSpec(),
+		DataHash:   f.GetDataHash(),
+		Keys:       param.Key(f.GetKeys()),
+		Rounds:     param.Round(f.GetRounds()),
+	}
 }
 
 // unpackManifest unpacks a manifest. It returns nil if the bytes are not a valid one.

@@ -49,20 +49,30 @@ func (s *Server) GetDictionary(ctx context.Context, m *parleyv1.GetRowsRequest) 
 	s.awaitRecovery(ctx)
 	id := param.JobID(m.GetJob())
 	want := m.GetDictionary()
-	var parts []*dictionary.Part
+	var part *dictionary.Part
 	if packed := s.currentManifests(id, m.GetPass()); packed != nil {
 		// catch returns a panic as an error, so that it does not end the coordinator.
-		err = s.catch(id, func() { parts = packed.parts() })
+		err = s.catch(id, func() { part = packed.find(want.GetSha256()) })
 	}
 	if err != nil {
 		return nil, err
 	}
-	for _, p := range parts {
-		if p.SHA256 == want.GetSha256() {
-			return &parleyv1.GetRowsReply{Data: p.AppendPiece(nil, want.GetFrom())}, nil
-		}
+	if part != nil {
+		return &parleyv1.GetRowsReply{Data: part.AppendPiece(nil, want.GetFrom())}, nil
 	}
 	return nil, param.Errorf(param.NotOwner, "job %s has no such dictionary on this coordinator", id)
+}
+
+// find returns the part with a hash, or nil. It packs the fitted data only if the dictionaries have no such part.
+func (p *packedManifests) find(sha256 string) *dictionary.Part {
+	for _, parts := range []func() []*dictionary.Part{p.parts, p.fitted} {
+		for _, part := range parts() {
+			if part.SHA256 == sha256 {
+				return part
+			}
+		}
+	}
+	return nil
 }
 
 // currentManifests returns the manifests of a job's latest orders. It returns nil if the job is unknown or over, or if
@@ -104,19 +114,8 @@ func loadDictionaries(dir string, train, test *plan.Manifest) error {
 	if test != nil && !slices.Equal(test.PartNames(), train.PartNames()) { // a crash between writing the two
 		return errors.New("the training data and the test data have different ones")
 	}
-	err := loadParts(dir, train)
-	if test != nil && len(test.Parts()) > 0 { // it has the same transform, so the two share one copy
-		test.Transform = train.Transform
-		test.Lists = train.Lists
-		test.TransformParts = nil
-	}
-	return err
-}
-
-// loadParts completes an unpacked manifest from the files in a job's directory.
-func loadParts(dir string, m *plan.Manifest) error {
 	var parts []*dictionary.Part
-	for _, name := range m.PartNames() {
+	for _, name := range train.PartNames() {
 		file, err := os.Open(filepath.Join(dir, filepath.Base(partFile(name))))
 		if err != nil {
 			return err
@@ -127,7 +126,18 @@ func loadParts(dir string, m *plan.Manifest) error {
 		}
 		parts = append(parts, part)
 	}
-	return rpc.JoinParts(m, parts)
+	return joinParts(train, test, parts)
+}
+
+// joinParts completes unpacked manifests, given the parts of train.PartNames. test may be nil.
+func joinParts(train, test *plan.Manifest, parts []*dictionary.Part) error {
+	err := rpc.JoinParts(train, parts)
+	if test != nil && len(test.Parts()) > 0 { // it has the same transform, so the two share one copy
+		test.Transform = train.Transform
+		test.Lists = train.Lists
+		test.TransformParts = nil
+	}
+	return err
 }
 
 // eachPartFile calls visit with the path of each part in a job's directory. It is no error if files vanish meanwhile,

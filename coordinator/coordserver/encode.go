@@ -51,7 +51,7 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		}
 		m.Body = &parleyv1.CoordinatorMessage_Create{Create: c}
 		fill = r.fillCreate(c)
-	case o.Probe != nil, o.Snapshot != nil, o.Commit != nil:
+	case o.Probe != nil, o.Recall != nil, o.Snapshot != nil, o.Commit != nil:
 		fill = r.encodeCheckpointOrder(m, o)
 	case o.Evaluate != nil:
 		m.Body = &parleyv1.CoordinatorMessage_Evaluate{Evaluate: &parleyv1.Evaluate{
@@ -155,6 +155,12 @@ func (r *jobRecord) encodeCheckpointOrder(m *parleyv1.CoordinatorMessage, o coor
 		if p := r.machine.Plan(); o.Probe.Find && p != nil {
 			fill = func() { p.Hash() } // cache the hash now, since the machine will need it under the lock
 		}
+	case o.Recall != nil:
+		recall := &parleyv1.Recall{Job: id, Spec: r.machine.Job().Canonical(), File: uint32(o.Recall.File)}
+		if o.Recall.From != nil {
+			recall.From = encodeCheckpointName(*o.Recall.From)
+		}
+		m.Body = &parleyv1.CoordinatorMessage_Recall{Recall: recall}
 	// Snapshot has a server write its ranges for a checkpoint, possibly only their changes since the checkpoint in the
 	// directory Last. Commit then completes the checkpoint by writing its manifest.
 	case o.Snapshot != nil:
@@ -169,10 +175,17 @@ func (r *jobRecord) encodeCheckpointOrder(m *parleyv1.CoordinatorMessage, o coor
 			Job:  id,
 			Name: encodeCheckpointName(o.Commit.Checkpoint),
 			Keep: uint32(r.job.Run.Checkpoint.Keep),
+			Pass: r.pass,
 		}
 		manifest := r.packCheckpoint(o.Commit)
+		packed := r.packedForTraining()
 		m.Body = &parleyv1.CoordinatorMessage_Commit{Commit: c}
-		fill = func() { c.Manifest = manifest() }
+		fill = func() {
+			c.Manifest = manifest()
+			if o.Commit.Stream == nil { // a stream's manifest has all that it has fitted
+				c.Fitted = buffer.Map(packed.fitted(), encodeFittedFile)
+			}
+		}
 	}
 	return fill
 }
@@ -416,15 +429,14 @@ func (r *jobRecord) packCheckpoint(o *coordinator.CommitCheckpointOrder) func() 
 		Created:  time.Now().UTC(),
 		Run:      string(r.id),
 	}
-	extra := checkpointExtra{Scores: o.Scores, FirstFit: o.FirstFit}
+	submitted := r.job.Public().Canonical()
+	extra := checkpointExtra{Scores: o.Scores, FirstFit: o.FirstFit, FittedFor: submitted}
 	if r.job.Data.Refits() {
-		extra.Submitted = r.job.Public().Canonical()
+		extra.Submitted = submitted
 	}
-	if len(o.Scores) > 0 || r.job.Data.Refits() {
-		m.Extra = mustMarshal(extra)
-	}
+	m.Extra = mustMarshal(extra)
 	if o.Stream != nil { // parley resume needs the job as it was submitted
-		m.Spec = r.job.Public().Canonical()
+		m.Spec = submitted
 	}
 	for _, text := range o.Parts {
 		var part checkpoint.Part
@@ -448,6 +460,8 @@ type checkpointExtra struct {
 	Scores []coordinator.Score `json:"scores,omitempty"`
 	// Submitted is the job as it was submitted, if it has two fits. The manifest's own job describes only one of them.
 	Submitted json.RawMessage `json:"submitted,omitempty"`
+	// FittedFor is the job as it was submitted, by which a resumed job recognizes its fitted data.
+	FittedFor json.RawMessage `json:"fitted_for,omitempty"`
 	// FirstFit is the result of the first fit of data.refit. It is nil except in the second one.
 	FirstFit *coordinator.FirstFit `json:"first_fit,omitempty"`
 	// CheckpointExtra is set only for a stream job.

@@ -38,6 +38,8 @@ type packedManifests struct {
 	// stored returns the packed training manifest for the job store. It has the initial weights, which no node needs
 	// whole.
 	stored func() []byte
+	// fitted returns the files of the fitted data, as checkpoints store it.
+	fitted func() []*dictionary.Part
 	// prepared returns the result of ModelFiles, for the coordinator's own node.
 	prepared func() (*artifact.Prepared, error)
 	// packedFiles returns the same files for another node.
@@ -86,6 +88,7 @@ func (r *jobRecord) packedOf(train, test *plan.Manifest) *packedManifests {
 			packed, _ := manifests()
 			return packed
 		}),
+		fitted: sync.OnceValue(func() []*dictionary.Part { return packFitted(train, test, inParts) }),
 		prepared: sync.OnceValues(func() (*artifact.Prepared, error) {
 			return artifact.Prepare(files(), about, train.Columns, train)
 		}),

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"parley/internal/param"
@@ -111,6 +112,8 @@ func (e *Event) OfEpoch() bool { return e.Kind == EventEpoch || e.Code == CodeEp
 type EventLog struct {
 	output string
 	file   *os.File
+	// inherited says that quarantine.jsonl is of an earlier run, if it exists.
+	inherited atomic.Bool
 }
 
 // CreateEvents creates output/events.jsonl, or with resume appends to it. Readers see each event at once.
@@ -128,10 +131,25 @@ func CreateEvents(output string, resume bool) (*EventLog, error) {
 		undo()
 		return nil, err
 	}
-	if err := os.Remove(filepath.Join(output, QuarantineFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, errors.Join(err, file.Close())
+	l := &EventLog{output: output, file: file}
+	l.inherited.Store(true)
+	if !resume {
+		if err := l.dropInherited(); err != nil {
+			return nil, errors.Join(err, file.Close())
+		}
 	}
-	return &EventLog{output, file}, nil
+	return l, nil
+}
+
+// dropInherited removes the bad rows of an earlier run.
+func (l *EventLog) dropInherited() error {
+	if !l.inherited.Swap(false) {
+		return nil
+	}
+	if err := os.Remove(filepath.Join(l.output, QuarantineFile)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
 }
 
 // EachEvent reads the events of an output, and calls each with them. A torn last line is left out.
@@ -152,7 +170,7 @@ func EachEvent(output string, each func(Event)) error {
 
 // Append writes one event.
 func (l *EventLog) Append(e Event) error {
-	if err := l.quarantine(e.Rows); err != nil {
+	if err := l.quarantine(e); err != nil {
 		return fmt.Errorf("quarantine: %w", err)
 	}
 	e.Rows = nil
@@ -164,13 +182,20 @@ func (l *EventLog) Append(e Event) error {
 	return err
 }
 
-// quarantine adds bad rows to quarantine.jsonl, which only its owner can read.
-func (l *EventLog) quarantine(rows []plan.BadRow) error {
-	if len(rows) == 0 {
+// quarantine adds an event's bad rows to quarantine.jsonl, which only its owner can read. A resumed job either lists all
+// of them again before its profile, or has an event without rows, which says that the earlier list holds.
+func (l *EventLog) quarantine(e Event) error {
+	if e.Kind == EventQuarantine && len(e.Rows) == 0 {
+		l.inherited.Store(false)
+	}
+	if e.Kind != EventQuarantine && e.Kind != EventProfile && e.Kind != EventAssignment {
 		return nil
 	}
+	if err := l.dropInherited(); err != nil || len(e.Rows) == 0 {
+		return err
+	}
 	var text []byte
-	for _, row := range rows {
+	for _, row := range e.Rows {
 		line, err := json.Marshal(row)
 		if err != nil {
 			return err

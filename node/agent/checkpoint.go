@@ -21,6 +21,7 @@ import (
 	"parley/internal/linalg/buffer"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
+	"parley/internal/rows/dictionary"
 	"parley/internal/storage/checkpoint"
 	"parley/node/upload"
 	parleyv1 "parley/proto/parley/v1"
@@ -40,6 +41,11 @@ type jobStorage struct {
 	owner checkpoint.Owner
 	made  []string // directories that were not there before the job, the deepest first
 	wrote map[param.RangeID]lastWrittenPart
+
+	// fetchPart gets a file of the fitted data from the coordinator.
+	fetchPart  func(ctx context.Context, pass string, name dictionary.PartName) (*dictionary.Part, error)
+	committing sync.Mutex // guards fitted
+	fitted     storedFitted
 
 	pruning sync.Mutex // keeps a repair from copying files that are being pruned
 }
@@ -147,14 +153,28 @@ func (w *jobStorage) probeStorage(ctx context.Context, m *parleyv1.Probe) (*parl
 			return nil, err
 		}
 	}
-	for _, f := range found {
-		f.Optional = f.Optional || startsElsewhere(f.Manifest.Spec, m.GetSpec())
-		answer.Found = append(answer.Found, &parleyv1.Found{PlanHash: f.Manifest.PlanHash, Extra: f.Manifest.Extra,
-			Spec: f.Manifest.Spec, DataHash: f.Manifest.DataHash, Keys: uint64(f.Manifest.Keys), Rounds: uint64(f.Manifest.Rounds),
-			Optional: f.Optional, Ranges: uint32(len(f.Manifest.Parts)), Name: &parleyv1.CheckpointName{Dir: f.Dir, Version: uint64(f.Manifest.Version)}})
-	}
+	answer.Found = encodeFound(found, m.GetSpec())
 	answer.Damaged = buffer.Strings(damaged)
 	return answer, nil
+}
+
+// encodeFound describes the checkpoints from which a job may resume.
+func encodeFound(found []checkpoint.Candidate, spec []byte) []*parleyv1.Found {
+	return buffer.Map(found, func(f checkpoint.Candidate) *parleyv1.Found {
+		m := f.Manifest
+		return &parleyv1.Found{
+			Name:     &parleyv1.CheckpointName{Dir: f.Dir, Version: uint64(m.Version)},
+			PlanHash: m.PlanHash,
+			Extra:    m.Extra,
+			Optional: f.Optional || startsElsewhere(m.Spec, spec),
+			Spec:     m.Spec,
+			DataHash: m.DataHash,
+			Keys:     uint64(m.Keys),
+			Rounds:   uint64(m.Rounds),
+			Ranges:   uint32(len(m.Parts)),
+			Fitted:   len(m.Fitted) > 0,
+		}
+	})
 }
 
 // probeShared checks that this node shares a store with the others, and shows there that the job is running.

@@ -30,7 +30,7 @@ func (w *jobStorage) complete(m *parleyv1.Commit, answer *parleyv1.Committed) er
 	if err := json.Unmarshal(m.GetManifest(), manifest); err != nil {
 		return param.Errorf(param.Invalid, "manifest of a checkpoint: %w", err)
 	}
-	if err := checkpoint.Commit(w.ctx, store, m.GetName().GetDir(), manifest); err != nil {
+	if err := w.writeManifest(store, m, manifest); err != nil {
 		return err
 	}
 	held, protected := w.onNodes(), []string{m.GetName().GetDir()}
@@ -48,6 +48,19 @@ func (w *jobStorage) complete(m *parleyv1.Commit, answer *parleyv1.Committed) er
 		answer.Unreplicated = rpc.Fault(held.Repair(w.ctx, left)).GetMessage()
 	}
 	return nil
+}
+
+// writeManifest adds the fitted data to a manifest, and writes that.
+func (w *jobStorage) writeManifest(store checkpoint.Store, m *parleyv1.Commit, manifest *checkpoint.Manifest) (err error) {
+	w.committing.Lock()
+	defer w.committing.Unlock()
+	if manifest.Fitted, err = w.storeFitted(store, m); err != nil {
+		return err
+	}
+	if err = checkpoint.Commit(w.ctx, store, m.GetName().GetDir(), manifest); err != nil {
+		w.fitted = storedFitted{} // its files may be lost, or be pruned with this directory
+	}
+	return err
 }
 
 // repair restores the second copies of checkpoints that the nodes hold. A job that has just read one has usually lost a

@@ -61,7 +61,7 @@ func newJobRunner(ctx context.Context, a *Agent, id param.JobID) *jobRunner {
 	w.data.user = &userModel{jobScope: scope}
 	start := func(task func(context.Context)) { w.group.Go(func() { task(w.ctx) }) }
 	w.data.parts = &partRelay{self: a.config.Bind, ask: w.data.askForPiece, start: start}
-	w.storage = &jobStorage{jobScope: lasting, wrote: map[param.RangeID]lastWrittenPart{}}
+	w.storage = &jobStorage{jobScope: lasting, wrote: map[param.RangeID]lastWrittenPart{}, fetchPart: w.data.fetchFromCoordinator}
 	w.ranges = &jobRanges{jobScope: scope, storage: w.storage, transfers: semaphore.NewWeighted(replicaTransfers)}
 	w.ranges.transform = w.data.transformForRanges
 	w.group.OnPanic = func(p *panics.Panic) { w.fail(a.logPanic(id, p)) }

@@ -303,6 +303,8 @@ func (s *session) order(m *parleyv1.CoordinatorMessage) {
 		s.enqueue(b.Create, func(w *jobRunner) { w.ranges.create(b.Create) })
 	case *parleyv1.CoordinatorMessage_Probe:
 		s.enqueue(b.Probe, func(w *jobRunner) { w.storage.probe(b.Probe) })
+	case *parleyv1.CoordinatorMessage_Recall:
+		s.enqueue(b.Recall, func(w *jobRunner) { w.storage.recall(b.Recall) })
 	case *parleyv1.CoordinatorMessage_Route:
 		s.enqueue(b.Route, func(w *jobRunner) { w.route(b.Route) })
 	case *parleyv1.CoordinatorMessage_Yield:

@@ -27,8 +27,8 @@ import (
 	"parley/internal/param"
 )
 
-// Format is the newest format version. Checkpoints without incremental parts are written in format 1.
-const Format = 2
+// Format is the version of the manifests that are written.
+const Format = 3
 
 // manifestFile is the name of the file that makes a directory a checkpoint.
 const manifestFile = "manifest.json"

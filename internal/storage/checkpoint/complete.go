@@ -20,7 +20,7 @@ type Entry struct {
 
 // Files returns the names of all files that the checkpoint needs, the manifest last.
 func (e Entry) Files() (names []string) {
-	for name := range e.Manifest.files(e.Dir) {
+	for name := range e.Manifest.allFiles(e.Dir) {
 		names = append(names, name)
 	}
 	return append(names, e.Dir+"/"+manifestFile)
@@ -113,15 +113,18 @@ func (c *storeListing) parts(ctx context.Context, s Store, dir string, m *Manife
 	for _, d := range m.dirs(dir) {
 		listed = append(listed, c.files[d]...)
 	}
-	if _, _, missing := m.missing(dir, listed); !missing {
+	if _, _, lacks := missing(m.allFiles(dir), listed); !lacks {
 		return nil
 	}
 	now, err := m.list(ctx, s, dir)
 	if err != nil {
 		return err
 	}
-	name, p, missing := m.missing(dir, now)
-	if !missing {
+	name, p, lacks := missing(m.files(dir), now)
+	if !lacks {
+		if _, _, lacks := missing(m.allFiles(dir), now); lacks {
+			m.Fitted = nil
+		}
 		return nil
 	}
 	if _, err := readManifest(ctx, s, dir); err != nil {

@@ -19,7 +19,7 @@ func Copy(ctx context.Context, dst, src Store, dir string) error {
 	if err != nil {
 		return err
 	}
-	for name := range m.files(dir) {
+	for name := range m.allFiles(dir) {
 		if err := copyFile(ctx, dst, src, name); err != nil {
 			return err
 		}
@@ -52,15 +52,15 @@ func Transfer(ctx context.Context, dst, src Store, e Entry, begin func(missing i
 	if err != nil {
 		return err
 	}
-	var missing []BasePart
+	var wanted []BasePart
 	var bytes int64
-	for name, p := range e.Manifest.files(e.Dir) {
+	for name, p := range e.Manifest.allFiles(e.Dir) {
 		if !slices.Contains(there, name) || differsLocally(ctx, dst, BasePart{path.Dir(name), p}) {
-			missing, bytes = append(missing, BasePart{path.Dir(name), p}), bytes+p.Bytes
+			wanted, bytes = append(wanted, BasePart{path.Dir(name), p}), bytes+p.Bytes
 		}
 	}
 	begin(bytes)
-	for _, p := range missing {
+	for _, p := range wanted {
 		if _, err := rewritePart(ctx, dst, src, p, p.Dir); err != nil {
 			return err
 		}

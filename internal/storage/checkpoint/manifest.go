@@ -44,6 +44,9 @@ type Manifest struct {
 	Run string `json:"run"`
 	// Parts are those of all ranges, 0 to the last.
 	Parts []Part `json:"parts"`
+	// Fitted are the files of the job's fitted data, in this directory or an earlier one. [Complete] leaves them out if
+	// one is missing.
+	Fitted []BasePart `json:"fitted,omitempty"`
 	// Extra is opaque state of the coordinator.
 	Extra json.RawMessage `json:"extra,omitempty"`
 }
@@ -65,7 +68,7 @@ const maxManifest = 64 << 20
 func Commit(ctx context.Context, s Store, dir string, m *Manifest) error {
 	name := dir + "/" + manifestFile
 	sealed := *m
-	sealed.Format = sealed.format()
+	sealed.Format = Format
 	if err := sealed.check(dir); err != nil {
 		return fmt.Errorf("%s: %w", displayName(s, name), err)
 	}
@@ -77,7 +80,7 @@ func Commit(ctx context.Context, s Store, dir string, m *Manifest) error {
 	if err != nil {
 		return err
 	}
-	if _, p, ok := sealed.missing(dir, there); ok {
+	if _, p, ok := missing(sealed.allFiles(dir), there); ok {
 		return param.Errorf(param.Retryable, "%s: the part of range %d (%s) is missing: the server that wrote it may see different storage; use a directory shared by all nodes, or an s3:// prefix", displayName(s, name), p.Range, p.File)
 	}
 	return s.Write(ctx, name, func(w io.Writer) error { return write(w, text) })
@@ -113,6 +116,9 @@ func unseal(text []byte, dir string) (*Manifest, error) {
 	if err := json.Unmarshal(e.Manifest, &m); err != nil {
 		return nil, param.Errorf(param.Corrupt, "manifest: %w", err)
 	}
+	if m.Format != e.Format {
+		return nil, param.Errorf(param.Corrupt, "declares format %d, but its contents are in format %d", e.Format, m.Format)
+	}
 	if err := m.check(dir); err != nil {
 		return nil, param.Errorf(param.Corrupt, "%w", err)
 	}
@@ -125,8 +131,6 @@ func (m *Manifest) check(dir string) error {
 		return err
 	}
 	switch {
-	case m.Format != m.format():
-		return param.Errorf(param.Invalid, "declares format %d, but its contents are in format %d", m.Format, m.format())
 	case dir != Dir(m.Job, m.Version):
 		return param.Errorf(param.Invalid, "belongs to version %d of job %s but is in the directory %s: rename the directory to %s", m.Version, m.Job, dir, Dir(m.Job, m.Version))
 	case len(m.Parts) == 0:
@@ -149,6 +153,11 @@ func (m *Manifest) check(dir string) error {
 			return param.Errorf(param.Invalid, "range %d: is based on range %d of %s, which is not a full part of that range in an earlier checkpoint", i, p.On.Range, p.On.Dir)
 		}
 	}
+	for _, p := range m.Fitted {
+		if err := cmp.Or(checkDir(p.Dir), p.check()); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -159,26 +168,18 @@ func (p Part) check() error {
 	return nil
 }
 
-// format returns the oldest format version that can represent m.
-func (m *Manifest) format() int {
-	if slices.ContainsFunc(m.Parts, func(p Part) bool { return p.On != nil }) {
-		return Format
-	}
-	return 1
-}
-
 // dirs returns the directories of the checkpoint's files, its own first.
 func (m *Manifest) dirs(dir string) []string {
 	all := []string{dir}
-	for _, p := range m.Parts {
-		if p.On != nil && !slices.Contains(all, p.On.Dir) {
-			all = append(all, p.On.Dir)
+	for name := range m.allFiles(dir) {
+		if other := path.Dir(name); !slices.Contains(all, other) {
+			all = append(all, other)
 		}
 	}
 	return all
 }
 
-// files returns the names of all parts that the checkpoint needs, with the range of each.
+// files returns the names of all parts with the state of the ranges.
 func (m *Manifest) files(dir string) iter.Seq2[string, Part] {
 	return func(yield func(string, Part) bool) {
 		for _, p := range m.Parts {
@@ -202,12 +203,12 @@ func (m *Manifest) list(ctx context.Context, s Store, dir string) (names []strin
 }
 
 // missing returns a part that is not among the names of a listing.
-func (m *Manifest) missing(dir string, names []string) (name string, p Part, missing bool) {
+func missing(parts iter.Seq2[string, Part], names []string) (name string, p Part, found bool) {
 	there := map[string]bool{}
 	for _, n := range names {
 		there[n] = true
 	}
-	for name, p := range m.files(dir) {
+	for name, p := range parts {
 		if !there[name] {
 			return name, p, true
 		}

@@ -107,7 +107,7 @@ func TestRoundTrip(t *testing.T) {
 	}
 	for i, v := range []param.Version{0, 9, 10} {
 		want := manifestOf(v, found[i].Manifest.Parts)
-		want.Format = 1
+		want.Format = Format
 		want.Spec = []byte(`{"name":"\u003ca9a\u003e"}`) // the same JSON
 		if diff := cmp.Diff(Entry{Dir(job, v), want}, found[i]); diff != "" {
 			t.Error(diff)
@@ -252,7 +252,7 @@ func TestOtherFormats(t *testing.T) {
 	m.files[Dir(job, 1)+"/"+manifestFile] = text
 	found, damaged, err := Complete(t.Context(), m)
 	if err != nil || found != nil || len(damaged) != 1 || param.KindOf(damaged[0]) != param.Invalid ||
-		!strings.Contains(damaged[0].Error(), "000000000001-3f2a/manifest.json: written in checkpoint format 3, and this Parley reads formats up to 2") {
+		!strings.Contains(damaged[0].Error(), "000000000001-3f2a/manifest.json: written in checkpoint format 4, and this Parley reads formats up to 3") {
 		t.Error(found, damaged, err)
 	}
 }

@@ -139,7 +139,7 @@ func (c *storeListing) unneeded(newest Entry, pool, left []Entry, protect []stri
 	stay, needed := slices.Clone(protect), map[string]bool{}
 	for _, e := range left {
 		stay = append(stay, e.Dir)
-		for name := range e.Manifest.files(e.Dir) {
+		for name := range e.Manifest.allFiles(e.Dir) {
 			needed[name] = true
 		}
 	}

@@ -49,6 +49,7 @@ type AgentMessage struct {
 	//	*AgentMessage_Promoted
 	//	*AgentMessage_Piece
 	//	*AgentMessage_Remark
+	//	*AgentMessage_Recalled
 	//	*AgentMessage_Stream
 	Body          isAgentMessage_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
@@ -281,6 +282,15 @@ func (x *AgentMessage) GetRemark() *Remark {
 	return nil
 }
 
+func (x *AgentMessage) GetRecalled() *Recalled {
+	if x != nil {
+		if x, ok := x.Body.(*AgentMessage_Recalled); ok {
+			return x.Recalled
+		}
+	}
+	return nil
+}
+
 func (x *AgentMessage) GetStream() *StreamReport {
 	if x != nil {
 		if x, ok := x.Body.(*AgentMessage_Stream); ok {
@@ -378,6 +388,10 @@ type AgentMessage_Remark struct {
 	Remark *Remark `protobuf:"bytes,21,opt,name=remark,proto3,oneof"`
 }
 
+type AgentMessage_Recalled struct {
+	Recalled *Recalled `protobuf:"bytes,22,opt,name=recalled,proto3,oneof"`
+}
+
 type AgentMessage_Stream struct {
 	Stream *StreamReport `protobuf:"bytes,40,opt,name=stream,proto3,oneof"`
 }
@@ -423,6 +437,8 @@ func (*AgentMessage_Promoted) isAgentMessage_Body() {}
 func (*AgentMessage_Piece) isAgentMessage_Body() {}
 
 func (*AgentMessage_Remark) isAgentMessage_Body() {}
+
+func (*AgentMessage_Recalled) isAgentMessage_Body() {}
 
 func (*AgentMessage_Stream) isAgentMessage_Body() {}
 
@@ -2075,6 +2091,7 @@ type Found struct {
 	Keys          uint64 `protobuf:"varint,7,opt,name=keys,proto3" json:"keys,omitempty"`
 	Rounds        uint64 `protobuf:"varint,8,opt,name=rounds,proto3" json:"rounds,omitempty"`
 	Ranges        uint32 `protobuf:"varint,20,opt,name=ranges,proto3" json:"ranges,omitempty"` // the number of its parts
+	Fitted        bool   `protobuf:"varint,21,opt,name=fitted,proto3" json:"fitted,omitempty"` // it has fitted data
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2172,6 +2189,90 @@ func (x *Found) GetRanges() uint32 {
 	return 0
 }
 
+func (x *Found) GetFitted() bool {
+	if x != nil {
+		return x.Fitted
+	}
+	return false
+}
+
+// Recalled answers Recall.
+type Recalled struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Found         []*Found               `protobuf:"bytes,2,rep,name=found,proto3" json:"found,omitempty"` // as in Probed
+	File          uint32                 `protobuf:"varint,3,opt,name=file,proto3" json:"file,omitempty"`
+	Data          []byte                 `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"` // of that file
+	Fault         *Fault                 `protobuf:"bytes,5,opt,name=fault,proto3" json:"fault,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Recalled) Reset() {
+	*x = Recalled{}
+	mi := &file_parley_v1_control_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Recalled) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Recalled) ProtoMessage() {}
+
+func (x *Recalled) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_control_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Recalled.ProtoReflect.Descriptor instead.
+func (*Recalled) Descriptor() ([]byte, []int) {
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *Recalled) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *Recalled) GetFound() []*Found {
+	if x != nil {
+		return x.Found
+	}
+	return nil
+}
+
+func (x *Recalled) GetFile() uint32 {
+	if x != nil {
+		return x.File
+	}
+	return 0
+}
+
+func (x *Recalled) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+func (x *Recalled) GetFault() *Fault {
+	if x != nil {
+		return x.Fault
+	}
+	return nil
+}
+
 type CheckpointName struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Dir           string                 `protobuf:"bytes,1,opt,name=dir,proto3" json:"dir,omitempty"` // within the location
@@ -2182,7 +2283,7 @@ type CheckpointName struct {
 
 func (x *CheckpointName) Reset() {
 	*x = CheckpointName{}
-	mi := &file_parley_v1_control_proto_msgTypes[20]
+	mi := &file_parley_v1_control_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2194,7 +2295,7 @@ func (x *CheckpointName) String() string {
 func (*CheckpointName) ProtoMessage() {}
 
 func (x *CheckpointName) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[20]
+	mi := &file_parley_v1_control_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2207,7 +2308,7 @@ func (x *CheckpointName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointName.ProtoReflect.Descriptor instead.
 func (*CheckpointName) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{20}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *CheckpointName) GetDir() string {
@@ -2236,7 +2337,7 @@ type Yielded struct {
 
 func (x *Yielded) Reset() {
 	*x = Yielded{}
-	mi := &file_parley_v1_control_proto_msgTypes[21]
+	mi := &file_parley_v1_control_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2248,7 +2349,7 @@ func (x *Yielded) String() string {
 func (*Yielded) ProtoMessage() {}
 
 func (x *Yielded) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[21]
+	mi := &file_parley_v1_control_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2261,7 +2362,7 @@ func (x *Yielded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Yielded.ProtoReflect.Descriptor instead.
 func (*Yielded) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{21}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Yielded) GetJob() string {
@@ -2298,7 +2399,7 @@ type Copied struct {
 
 func (x *Copied) Reset() {
 	*x = Copied{}
-	mi := &file_parley_v1_control_proto_msgTypes[22]
+	mi := &file_parley_v1_control_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2310,7 +2411,7 @@ func (x *Copied) String() string {
 func (*Copied) ProtoMessage() {}
 
 func (x *Copied) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[22]
+	mi := &file_parley_v1_control_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2323,7 +2424,7 @@ func (x *Copied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Copied.ProtoReflect.Descriptor instead.
 func (*Copied) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{22}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Copied) GetJob() string {
@@ -2365,7 +2466,7 @@ type Promoted struct {
 
 func (x *Promoted) Reset() {
 	*x = Promoted{}
-	mi := &file_parley_v1_control_proto_msgTypes[23]
+	mi := &file_parley_v1_control_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2377,7 +2478,7 @@ func (x *Promoted) String() string {
 func (*Promoted) ProtoMessage() {}
 
 func (x *Promoted) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[23]
+	mi := &file_parley_v1_control_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2390,7 +2491,7 @@ func (x *Promoted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Promoted.ProtoReflect.Descriptor instead.
 func (*Promoted) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{23}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Promoted) GetJob() string {
@@ -2420,7 +2521,7 @@ type Snapped struct {
 
 func (x *Snapped) Reset() {
 	*x = Snapped{}
-	mi := &file_parley_v1_control_proto_msgTypes[24]
+	mi := &file_parley_v1_control_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2432,7 +2533,7 @@ func (x *Snapped) String() string {
 func (*Snapped) ProtoMessage() {}
 
 func (x *Snapped) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[24]
+	mi := &file_parley_v1_control_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2445,7 +2546,7 @@ func (x *Snapped) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapped.ProtoReflect.Descriptor instead.
 func (*Snapped) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{24}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Snapped) GetJob() string {
@@ -2496,7 +2597,7 @@ type Committed struct {
 
 func (x *Committed) Reset() {
 	*x = Committed{}
-	mi := &file_parley_v1_control_proto_msgTypes[25]
+	mi := &file_parley_v1_control_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2508,7 +2609,7 @@ func (x *Committed) String() string {
 func (*Committed) ProtoMessage() {}
 
 func (x *Committed) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[25]
+	mi := &file_parley_v1_control_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2521,7 +2622,7 @@ func (x *Committed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Committed.ProtoReflect.Descriptor instead.
 func (*Committed) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{25}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Committed) GetJob() string {
@@ -2571,7 +2672,7 @@ type Delivered struct {
 
 func (x *Delivered) Reset() {
 	*x = Delivered{}
-	mi := &file_parley_v1_control_proto_msgTypes[26]
+	mi := &file_parley_v1_control_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2583,7 +2684,7 @@ func (x *Delivered) String() string {
 func (*Delivered) ProtoMessage() {}
 
 func (x *Delivered) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[26]
+	mi := &file_parley_v1_control_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2596,7 +2697,7 @@ func (x *Delivered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivered.ProtoReflect.Descriptor instead.
 func (*Delivered) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{26}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Delivered) GetJob() string {
@@ -2630,7 +2731,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_parley_v1_control_proto_msgTypes[27]
+	mi := &file_parley_v1_control_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2642,7 +2743,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[27]
+	mi := &file_parley_v1_control_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2655,7 +2756,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{27}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{28}
 }
 
 type Fenced struct {
@@ -2669,7 +2770,7 @@ type Fenced struct {
 
 func (x *Fenced) Reset() {
 	*x = Fenced{}
-	mi := &file_parley_v1_control_proto_msgTypes[28]
+	mi := &file_parley_v1_control_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2681,7 +2782,7 @@ func (x *Fenced) String() string {
 func (*Fenced) ProtoMessage() {}
 
 func (x *Fenced) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[28]
+	mi := &file_parley_v1_control_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2694,7 +2795,7 @@ func (x *Fenced) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fenced.ProtoReflect.Descriptor instead.
 func (*Fenced) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{28}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Fenced) GetJob() string {
@@ -2729,7 +2830,7 @@ type Fence struct {
 
 func (x *Fence) Reset() {
 	*x = Fence{}
-	mi := &file_parley_v1_control_proto_msgTypes[29]
+	mi := &file_parley_v1_control_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2741,7 +2842,7 @@ func (x *Fence) String() string {
 func (*Fence) ProtoMessage() {}
 
 func (x *Fence) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[29]
+	mi := &file_parley_v1_control_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2754,7 +2855,7 @@ func (x *Fence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fence.ProtoReflect.Descriptor instead.
 func (*Fence) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{29}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Fence) GetWorker() uint32 {
@@ -2793,7 +2894,7 @@ type WorkerEnd struct {
 
 func (x *WorkerEnd) Reset() {
 	*x = WorkerEnd{}
-	mi := &file_parley_v1_control_proto_msgTypes[30]
+	mi := &file_parley_v1_control_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2805,7 +2906,7 @@ func (x *WorkerEnd) String() string {
 func (*WorkerEnd) ProtoMessage() {}
 
 func (x *WorkerEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[30]
+	mi := &file_parley_v1_control_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2818,7 +2919,7 @@ func (x *WorkerEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerEnd.ProtoReflect.Descriptor instead.
 func (*WorkerEnd) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{30}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *WorkerEnd) GetJob() string {
@@ -2881,7 +2982,7 @@ type Unit struct {
 
 func (x *Unit) Reset() {
 	*x = Unit{}
-	mi := &file_parley_v1_control_proto_msgTypes[31]
+	mi := &file_parley_v1_control_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2893,7 +2994,7 @@ func (x *Unit) String() string {
 func (*Unit) ProtoMessage() {}
 
 func (x *Unit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[31]
+	mi := &file_parley_v1_control_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2906,7 +3007,7 @@ func (x *Unit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unit.ProtoReflect.Descriptor instead.
 func (*Unit) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{31}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Unit) GetSet() string {
@@ -2942,7 +3043,7 @@ type Evaluated struct {
 
 func (x *Evaluated) Reset() {
 	*x = Evaluated{}
-	mi := &file_parley_v1_control_proto_msgTypes[32]
+	mi := &file_parley_v1_control_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2954,7 +3055,7 @@ func (x *Evaluated) String() string {
 func (*Evaluated) ProtoMessage() {}
 
 func (x *Evaluated) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[32]
+	mi := &file_parley_v1_control_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2967,7 +3068,7 @@ func (x *Evaluated) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evaluated.ProtoReflect.Descriptor instead.
 func (*Evaluated) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{32}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Evaluated) GetJob() string {
@@ -3044,7 +3145,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_parley_v1_control_proto_msgTypes[33]
+	mi := &file_parley_v1_control_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3056,7 +3157,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[33]
+	mi := &file_parley_v1_control_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3069,7 +3170,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{33}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Summary) GetKind() string {
@@ -3347,7 +3448,7 @@ type Saved struct {
 
 func (x *Saved) Reset() {
 	*x = Saved{}
-	mi := &file_parley_v1_control_proto_msgTypes[34]
+	mi := &file_parley_v1_control_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3359,7 +3460,7 @@ func (x *Saved) String() string {
 func (*Saved) ProtoMessage() {}
 
 func (x *Saved) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[34]
+	mi := &file_parley_v1_control_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3372,7 +3473,7 @@ func (x *Saved) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Saved.ProtoReflect.Descriptor instead.
 func (*Saved) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{34}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Saved) GetJob() string {
@@ -3444,7 +3545,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_parley_v1_control_proto_msgTypes[35]
+	mi := &file_parley_v1_control_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3456,7 +3557,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[35]
+	mi := &file_parley_v1_control_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3469,7 +3570,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{35}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Refused) GetJob() string {
@@ -3530,6 +3631,7 @@ type CoordinatorMessage struct {
 	//	*CoordinatorMessage_Promote
 	//	*CoordinatorMessage_Piece
 	//	*CoordinatorMessage_Absent
+	//	*CoordinatorMessage_Recall
 	//	*CoordinatorMessage_Stream
 	Body          isCoordinatorMessage_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
@@ -3538,7 +3640,7 @@ type CoordinatorMessage struct {
 
 func (x *CoordinatorMessage) Reset() {
 	*x = CoordinatorMessage{}
-	mi := &file_parley_v1_control_proto_msgTypes[36]
+	mi := &file_parley_v1_control_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3550,7 +3652,7 @@ func (x *CoordinatorMessage) String() string {
 func (*CoordinatorMessage) ProtoMessage() {}
 
 func (x *CoordinatorMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[36]
+	mi := &file_parley_v1_control_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3563,7 +3665,7 @@ func (x *CoordinatorMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorMessage.ProtoReflect.Descriptor instead.
 func (*CoordinatorMessage) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{36}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *CoordinatorMessage) GetBody() isCoordinatorMessage_Body {
@@ -3798,6 +3900,15 @@ func (x *CoordinatorMessage) GetAbsent() *Absent {
 	return nil
 }
 
+func (x *CoordinatorMessage) GetRecall() *Recall {
+	if x != nil {
+		if x, ok := x.Body.(*CoordinatorMessage_Recall); ok {
+			return x.Recall
+		}
+	}
+	return nil
+}
+
 func (x *CoordinatorMessage) GetStream() *StreamOrder {
 	if x != nil {
 		if x, ok := x.Body.(*CoordinatorMessage_Stream); ok {
@@ -3911,6 +4022,10 @@ type CoordinatorMessage_Absent struct {
 	Absent *Absent `protobuf:"bytes,25,opt,name=absent,proto3,oneof"`
 }
 
+type CoordinatorMessage_Recall struct {
+	Recall *Recall `protobuf:"bytes,26,opt,name=recall,proto3,oneof"`
+}
+
 type CoordinatorMessage_Stream struct {
 	Stream *StreamOrder `protobuf:"bytes,40,opt,name=stream,proto3,oneof"`
 }
@@ -3965,6 +4080,8 @@ func (*CoordinatorMessage_Piece) isCoordinatorMessage_Body() {}
 
 func (*CoordinatorMessage_Absent) isCoordinatorMessage_Body() {}
 
+func (*CoordinatorMessage_Recall) isCoordinatorMessage_Body() {}
+
 func (*CoordinatorMessage_Stream) isCoordinatorMessage_Body() {}
 
 type Welcome struct {
@@ -3979,7 +4096,7 @@ type Welcome struct {
 
 func (x *Welcome) Reset() {
 	*x = Welcome{}
-	mi := &file_parley_v1_control_proto_msgTypes[37]
+	mi := &file_parley_v1_control_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3991,7 +4108,7 @@ func (x *Welcome) String() string {
 func (*Welcome) ProtoMessage() {}
 
 func (x *Welcome) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[37]
+	mi := &file_parley_v1_control_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4004,7 +4121,7 @@ func (x *Welcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Welcome.ProtoReflect.Descriptor instead.
 func (*Welcome) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{37}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Welcome) GetNode() string {
@@ -4049,7 +4166,7 @@ type HeartbeatAck struct {
 
 func (x *HeartbeatAck) Reset() {
 	*x = HeartbeatAck{}
-	mi := &file_parley_v1_control_proto_msgTypes[38]
+	mi := &file_parley_v1_control_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4061,7 +4178,7 @@ func (x *HeartbeatAck) String() string {
 func (*HeartbeatAck) ProtoMessage() {}
 
 func (x *HeartbeatAck) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[38]
+	mi := &file_parley_v1_control_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4074,7 +4191,7 @@ func (x *HeartbeatAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatAck.ProtoReflect.Descriptor instead.
 func (*HeartbeatAck) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{38}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *HeartbeatAck) GetSequence() uint64 {
@@ -4131,7 +4248,7 @@ type Absent struct {
 
 func (x *Absent) Reset() {
 	*x = Absent{}
-	mi := &file_parley_v1_control_proto_msgTypes[39]
+	mi := &file_parley_v1_control_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4143,7 +4260,7 @@ func (x *Absent) String() string {
 func (*Absent) ProtoMessage() {}
 
 func (x *Absent) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[39]
+	mi := &file_parley_v1_control_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4156,7 +4273,7 @@ func (x *Absent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Absent.ProtoReflect.Descriptor instead.
 func (*Absent) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{39}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Absent) GetLeftOut() []string {
@@ -4188,7 +4305,7 @@ type Scan struct {
 
 func (x *Scan) Reset() {
 	*x = Scan{}
-	mi := &file_parley_v1_control_proto_msgTypes[40]
+	mi := &file_parley_v1_control_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4200,7 +4317,7 @@ func (x *Scan) String() string {
 func (*Scan) ProtoMessage() {}
 
 func (x *Scan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[40]
+	mi := &file_parley_v1_control_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4213,7 +4330,7 @@ func (x *Scan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scan.ProtoReflect.Descriptor instead.
 func (*Scan) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{40}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Scan) GetJob() string {
@@ -4262,7 +4379,7 @@ type SharedScan struct {
 
 func (x *SharedScan) Reset() {
 	*x = SharedScan{}
-	mi := &file_parley_v1_control_proto_msgTypes[41]
+	mi := &file_parley_v1_control_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4274,7 +4391,7 @@ func (x *SharedScan) String() string {
 func (*SharedScan) ProtoMessage() {}
 
 func (x *SharedScan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[41]
+	mi := &file_parley_v1_control_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4287,7 +4404,7 @@ func (x *SharedScan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedScan.ProtoReflect.Descriptor instead.
 func (*SharedScan) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{41}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *SharedScan) GetListing() []byte {
@@ -4323,7 +4440,7 @@ type Fit struct {
 
 func (x *Fit) Reset() {
 	*x = Fit{}
-	mi := &file_parley_v1_control_proto_msgTypes[42]
+	mi := &file_parley_v1_control_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4335,7 +4452,7 @@ func (x *Fit) String() string {
 func (*Fit) ProtoMessage() {}
 
 func (x *Fit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[42]
+	mi := &file_parley_v1_control_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4348,7 +4465,7 @@ func (x *Fit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fit.ProtoReflect.Descriptor instead.
 func (*Fit) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{42}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Fit) GetJob() string {
@@ -4437,7 +4554,7 @@ type Prepare struct {
 
 func (x *Prepare) Reset() {
 	*x = Prepare{}
-	mi := &file_parley_v1_control_proto_msgTypes[43]
+	mi := &file_parley_v1_control_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4449,7 +4566,7 @@ func (x *Prepare) String() string {
 func (*Prepare) ProtoMessage() {}
 
 func (x *Prepare) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[43]
+	mi := &file_parley_v1_control_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4462,7 +4579,7 @@ func (x *Prepare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prepare.ProtoReflect.Descriptor instead.
 func (*Prepare) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{43}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Prepare) GetJob() string {
@@ -4541,7 +4658,7 @@ type Create struct {
 
 func (x *Create) Reset() {
 	*x = Create{}
-	mi := &file_parley_v1_control_proto_msgTypes[44]
+	mi := &file_parley_v1_control_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4553,7 +4670,7 @@ func (x *Create) String() string {
 func (*Create) ProtoMessage() {}
 
 func (x *Create) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[44]
+	mi := &file_parley_v1_control_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4566,7 +4683,7 @@ func (x *Create) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Create.ProtoReflect.Descriptor instead.
 func (*Create) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{44}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Create) GetJob() string {
@@ -4702,7 +4819,7 @@ type Probe struct {
 
 func (x *Probe) Reset() {
 	*x = Probe{}
-	mi := &file_parley_v1_control_proto_msgTypes[45]
+	mi := &file_parley_v1_control_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4714,7 +4831,7 @@ func (x *Probe) String() string {
 func (*Probe) ProtoMessage() {}
 
 func (x *Probe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[45]
+	mi := &file_parley_v1_control_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4727,7 +4844,7 @@ func (x *Probe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Probe.ProtoReflect.Descriptor instead.
 func (*Probe) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{45}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Probe) GetJob() string {
@@ -4765,6 +4882,75 @@ func (x *Probe) GetRestart() bool {
 	return false
 }
 
+// Recall has a server list the checkpoints, or read a file of the fitted data of one.
+type Recall struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Spec          []byte                 `protobuf:"bytes,2,opt,name=spec,proto3" json:"spec,omitempty"`
+	From          *CheckpointName        `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"` // unset for the list
+	File          uint32                 `protobuf:"varint,4,opt,name=file,proto3" json:"file,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Recall) Reset() {
+	*x = Recall{}
+	mi := &file_parley_v1_control_proto_msgTypes[47]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Recall) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Recall) ProtoMessage() {}
+
+func (x *Recall) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_control_proto_msgTypes[47]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Recall.ProtoReflect.Descriptor instead.
+func (*Recall) Descriptor() ([]byte, []int) {
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{47}
+}
+
+func (x *Recall) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *Recall) GetSpec() []byte {
+	if x != nil {
+		return x.Spec
+	}
+	return nil
+}
+
+func (x *Recall) GetFrom() *CheckpointName {
+	if x != nil {
+		return x.From
+	}
+	return nil
+}
+
+func (x *Recall) GetFile() uint32 {
+	if x != nil {
+		return x.File
+	}
+	return 0
+}
+
 // Route tells a trainer where the ranges are now.
 type Route struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4777,7 +4963,7 @@ type Route struct {
 
 func (x *Route) Reset() {
 	*x = Route{}
-	mi := &file_parley_v1_control_proto_msgTypes[46]
+	mi := &file_parley_v1_control_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4789,7 +4975,7 @@ func (x *Route) String() string {
 func (*Route) ProtoMessage() {}
 
 func (x *Route) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[46]
+	mi := &file_parley_v1_control_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4802,7 +4988,7 @@ func (x *Route) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Route.ProtoReflect.Descriptor instead.
 func (*Route) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{46}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Route) GetJob() string {
@@ -4839,7 +5025,7 @@ type Yield struct {
 
 func (x *Yield) Reset() {
 	*x = Yield{}
-	mi := &file_parley_v1_control_proto_msgTypes[47]
+	mi := &file_parley_v1_control_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4851,7 +5037,7 @@ func (x *Yield) String() string {
 func (*Yield) ProtoMessage() {}
 
 func (x *Yield) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[47]
+	mi := &file_parley_v1_control_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4864,7 +5050,7 @@ func (x *Yield) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Yield.ProtoReflect.Descriptor instead.
 func (*Yield) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{47}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Yield) GetJob() string {
@@ -4913,7 +5099,7 @@ type CopyOrder struct {
 
 func (x *CopyOrder) Reset() {
 	*x = CopyOrder{}
-	mi := &file_parley_v1_control_proto_msgTypes[48]
+	mi := &file_parley_v1_control_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4925,7 +5111,7 @@ func (x *CopyOrder) String() string {
 func (*CopyOrder) ProtoMessage() {}
 
 func (x *CopyOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[48]
+	mi := &file_parley_v1_control_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4938,7 +5124,7 @@ func (x *CopyOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyOrder.ProtoReflect.Descriptor instead.
 func (*CopyOrder) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{48}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *CopyOrder) GetJob() string {
@@ -5016,7 +5202,7 @@ type Promote struct {
 
 func (x *Promote) Reset() {
 	*x = Promote{}
-	mi := &file_parley_v1_control_proto_msgTypes[49]
+	mi := &file_parley_v1_control_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5028,7 +5214,7 @@ func (x *Promote) String() string {
 func (*Promote) ProtoMessage() {}
 
 func (x *Promote) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[49]
+	mi := &file_parley_v1_control_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5041,7 +5227,7 @@ func (x *Promote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Promote.ProtoReflect.Descriptor instead.
 func (*Promote) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{49}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Promote) GetJob() string {
@@ -5078,7 +5264,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_parley_v1_control_proto_msgTypes[50]
+	mi := &file_parley_v1_control_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5090,7 +5276,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[50]
+	mi := &file_parley_v1_control_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5103,7 +5289,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{50}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Snapshot) GetJob() string {
@@ -5141,13 +5327,15 @@ type Commit struct {
 	Name          *CheckpointName        `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Manifest      []byte                 `protobuf:"bytes,3,opt,name=manifest,proto3" json:"manifest,omitempty"` // JSON of checkpoint.Manifest
 	Keep          uint32                 `protobuf:"varint,4,opt,name=keep,proto3" json:"keep,omitempty"`
+	Fitted        []*FittedFile          `protobuf:"bytes,5,rep,name=fitted,proto3" json:"fitted,omitempty"`
+	Pass          string                 `protobuf:"bytes,6,opt,name=pass,proto3" json:"pass,omitempty"` // for fetching these
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Commit) Reset() {
 	*x = Commit{}
-	mi := &file_parley_v1_control_proto_msgTypes[51]
+	mi := &file_parley_v1_control_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5159,7 +5347,7 @@ func (x *Commit) String() string {
 func (*Commit) ProtoMessage() {}
 
 func (x *Commit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[51]
+	mi := &file_parley_v1_control_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5172,7 +5360,7 @@ func (x *Commit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Commit.ProtoReflect.Descriptor instead.
 func (*Commit) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{51}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Commit) GetJob() string {
@@ -5203,6 +5391,73 @@ func (x *Commit) GetKeep() uint32 {
 	return 0
 }
 
+func (x *Commit) GetFitted() []*FittedFile {
+	if x != nil {
+		return x.Fitted
+	}
+	return nil
+}
+
+func (x *Commit) GetPass() string {
+	if x != nil {
+		return x.Pass
+	}
+	return ""
+}
+
+// FittedFile names a file of a job's fitted data, which GetDictionary serves.
+type FittedFile struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Sha256        string                 `protobuf:"bytes,1,opt,name=sha256,proto3" json:"sha256,omitempty"`
+	Size          uint64                 `protobuf:"varint,2,opt,name=size,proto3" json:"size,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FittedFile) Reset() {
+	*x = FittedFile{}
+	mi := &file_parley_v1_control_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FittedFile) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FittedFile) ProtoMessage() {}
+
+func (x *FittedFile) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_control_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FittedFile.ProtoReflect.Descriptor instead.
+func (*FittedFile) Descriptor() ([]byte, []int) {
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *FittedFile) GetSha256() string {
+	if x != nil {
+		return x.Sha256
+	}
+	return ""
+}
+
+func (x *FittedFile) GetSize() uint64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
 // Drained says that a node has no work any more.
 type Drained struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5212,7 +5467,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_parley_v1_control_proto_msgTypes[52]
+	mi := &file_parley_v1_control_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5224,7 +5479,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[52]
+	mi := &file_parley_v1_control_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5237,7 +5492,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{52}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{55}
 }
 
 type Range struct {
@@ -5253,7 +5508,7 @@ type Range struct {
 
 func (x *Range) Reset() {
 	*x = Range{}
-	mi := &file_parley_v1_control_proto_msgTypes[53]
+	mi := &file_parley_v1_control_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5265,7 +5520,7 @@ func (x *Range) String() string {
 func (*Range) ProtoMessage() {}
 
 func (x *Range) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[53]
+	mi := &file_parley_v1_control_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5278,7 +5533,7 @@ func (x *Range) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Range.ProtoReflect.Descriptor instead.
 func (*Range) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{53}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Range) GetRange() uint32 {
@@ -5327,7 +5582,7 @@ type FenceOrder struct {
 
 func (x *FenceOrder) Reset() {
 	*x = FenceOrder{}
-	mi := &file_parley_v1_control_proto_msgTypes[54]
+	mi := &file_parley_v1_control_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5339,7 +5594,7 @@ func (x *FenceOrder) String() string {
 func (*FenceOrder) ProtoMessage() {}
 
 func (x *FenceOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[54]
+	mi := &file_parley_v1_control_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5352,7 +5607,7 @@ func (x *FenceOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceOrder.ProtoReflect.Descriptor instead.
 func (*FenceOrder) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{54}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *FenceOrder) GetJob() string {
@@ -5386,7 +5641,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_parley_v1_control_proto_msgTypes[55]
+	mi := &file_parley_v1_control_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5398,7 +5653,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[55]
+	mi := &file_parley_v1_control_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5411,7 +5666,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{55}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Assign) GetJob() string {
@@ -5440,7 +5695,7 @@ type Assignment struct {
 
 func (x *Assignment) Reset() {
 	*x = Assignment{}
-	mi := &file_parley_v1_control_proto_msgTypes[56]
+	mi := &file_parley_v1_control_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5452,7 +5707,7 @@ func (x *Assignment) String() string {
 func (*Assignment) ProtoMessage() {}
 
 func (x *Assignment) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[56]
+	mi := &file_parley_v1_control_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5465,7 +5720,7 @@ func (x *Assignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assignment.ProtoReflect.Descriptor instead.
 func (*Assignment) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{56}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Assignment) GetWorker() uint32 {
@@ -5506,7 +5761,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_parley_v1_control_proto_msgTypes[57]
+	mi := &file_parley_v1_control_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5518,7 +5773,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[57]
+	mi := &file_parley_v1_control_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5531,7 +5786,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{57}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Release) GetJob() string {
@@ -5558,7 +5813,7 @@ type Evaluate struct {
 
 func (x *Evaluate) Reset() {
 	*x = Evaluate{}
-	mi := &file_parley_v1_control_proto_msgTypes[58]
+	mi := &file_parley_v1_control_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5570,7 +5825,7 @@ func (x *Evaluate) String() string {
 func (*Evaluate) ProtoMessage() {}
 
 func (x *Evaluate) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[58]
+	mi := &file_parley_v1_control_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5583,7 +5838,7 @@ func (x *Evaluate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evaluate.ProtoReflect.Descriptor instead.
 func (*Evaluate) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{58}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Evaluate) GetJob() string {
@@ -5619,7 +5874,7 @@ type Save struct {
 
 func (x *Save) Reset() {
 	*x = Save{}
-	mi := &file_parley_v1_control_proto_msgTypes[59]
+	mi := &file_parley_v1_control_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5631,7 +5886,7 @@ func (x *Save) String() string {
 func (*Save) ProtoMessage() {}
 
 func (x *Save) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[59]
+	mi := &file_parley_v1_control_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5644,7 +5899,7 @@ func (x *Save) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Save.ProtoReflect.Descriptor instead.
 func (*Save) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{59}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Save) GetJob() string {
@@ -5719,7 +5974,7 @@ type Poll struct {
 
 func (x *Poll) Reset() {
 	*x = Poll{}
-	mi := &file_parley_v1_control_proto_msgTypes[60]
+	mi := &file_parley_v1_control_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5731,7 +5986,7 @@ func (x *Poll) String() string {
 func (*Poll) ProtoMessage() {}
 
 func (x *Poll) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[60]
+	mi := &file_parley_v1_control_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5744,7 +5999,7 @@ func (x *Poll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Poll.ProtoReflect.Descriptor instead.
 func (*Poll) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{60}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{63}
 }
 
 type End struct {
@@ -5761,7 +6016,7 @@ type End struct {
 
 func (x *End) Reset() {
 	*x = End{}
-	mi := &file_parley_v1_control_proto_msgTypes[61]
+	mi := &file_parley_v1_control_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5773,7 +6028,7 @@ func (x *End) String() string {
 func (*End) ProtoMessage() {}
 
 func (x *End) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[61]
+	mi := &file_parley_v1_control_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5786,7 +6041,7 @@ func (x *End) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use End.ProtoReflect.Descriptor instead.
 func (*End) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{61}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *End) GetJob() string {
@@ -5842,7 +6097,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_parley_v1_control_proto_msgTypes[62]
+	mi := &file_parley_v1_control_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5854,7 +6109,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[62]
+	mi := &file_parley_v1_control_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5867,7 +6122,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{62}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Forget) GetJob() string {
@@ -5900,7 +6155,7 @@ type Deliver struct {
 
 func (x *Deliver) Reset() {
 	*x = Deliver{}
-	mi := &file_parley_v1_control_proto_msgTypes[63]
+	mi := &file_parley_v1_control_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5912,7 +6167,7 @@ func (x *Deliver) String() string {
 func (*Deliver) ProtoMessage() {}
 
 func (x *Deliver) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[63]
+	mi := &file_parley_v1_control_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5925,7 +6180,7 @@ func (x *Deliver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deliver.ProtoReflect.Descriptor instead.
 func (*Deliver) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{63}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Deliver) GetJob() string {
@@ -5983,7 +6238,7 @@ type StreamOrder struct {
 
 func (x *StreamOrder) Reset() {
 	*x = StreamOrder{}
-	mi := &file_parley_v1_control_proto_msgTypes[64]
+	mi := &file_parley_v1_control_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5995,7 +6250,7 @@ func (x *StreamOrder) String() string {
 func (*StreamOrder) ProtoMessage() {}
 
 func (x *StreamOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[64]
+	mi := &file_parley_v1_control_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6008,7 +6263,7 @@ func (x *StreamOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamOrder.ProtoReflect.Descriptor instead.
 func (*StreamOrder) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{64}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *StreamOrder) GetJob() string {
@@ -6051,7 +6306,7 @@ type StreamReport struct {
 
 func (x *StreamReport) Reset() {
 	*x = StreamReport{}
-	mi := &file_parley_v1_control_proto_msgTypes[65]
+	mi := &file_parley_v1_control_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6063,7 +6318,7 @@ func (x *StreamReport) String() string {
 func (*StreamReport) ProtoMessage() {}
 
 func (x *StreamReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[65]
+	mi := &file_parley_v1_control_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6076,7 +6331,7 @@ func (x *StreamReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamReport.ProtoReflect.Descriptor instead.
 func (*StreamReport) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{65}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *StreamReport) GetJob() string {
@@ -6104,7 +6359,7 @@ var File_parley_v1_control_proto protoreflect.FileDescriptor
 
 const file_parley_v1_control_proto_rawDesc = "" +
 	"\n" +
-	"\x17parley/v1/control.proto\x12\tparley.v1\x1a\x14parley/v1/data.proto\x1a\x14parley/v1/rows.proto\"\xb7\b\n" +
+	"\x17parley/v1/control.proto\x12\tparley.v1\x1a\x14parley/v1/data.proto\x1a\x14parley/v1/rows.proto\"\xea\b\n" +
 	"\fAgentMessage\x12(\n" +
 	"\x05hello\x18\x01 \x01(\v2\x10.parley.v1.HelloH\x00R\x05hello\x124\n" +
 	"\theartbeat\x18\x02 \x01(\v2\x14.parley.v1.HeartbeatH\x00R\theartbeat\x12.\n" +
@@ -6129,6 +6384,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\bpromoted\x18\x13 \x01(\v2\x13.parley.v1.PromotedH\x00R\bpromoted\x12(\n" +
 	"\x05piece\x18\x14 \x01(\v2\x10.parley.v1.PieceH\x00R\x05piece\x12+\n" +
 	"\x06remark\x18\x15 \x01(\v2\x11.parley.v1.RemarkH\x00R\x06remark\x121\n" +
+	"\brecalled\x18\x16 \x01(\v2\x13.parley.v1.RecalledH\x00R\brecalled\x121\n" +
 	"\x06stream\x18( \x01(\v2\x17.parley.v1.StreamReportH\x00R\x06streamB\x06\n" +
 	"\x04body\"\xa1\x03\n" +
 	"\x05Hello\x12\x12\n" +
@@ -6299,7 +6555,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x05found\x18\x02 \x03(\v2\x10.parley.v1.FoundR\x05found\x12\x18\n" +
 	"\adamaged\x18\x03 \x03(\tR\adamaged\x12&\n" +
 	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\x12\x1a\n" +
-	"\bversions\x18\x05 \x01(\fR\bversions\"\xfa\x01\n" +
+	"\bversions\x18\x05 \x01(\fR\bversions\"\x92\x02\n" +
 	"\x05Found\x12-\n" +
 	"\x04name\x18\x01 \x01(\v2\x19.parley.v1.CheckpointNameR\x04name\x12\x1b\n" +
 	"\tplan_hash\x18\x02 \x01(\tR\bplanHash\x12\x14\n" +
@@ -6309,7 +6565,14 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\tdata_hash\x18\x06 \x01(\tR\bdataHash\x12\x12\n" +
 	"\x04keys\x18\a \x01(\x04R\x04keys\x12\x16\n" +
 	"\x06rounds\x18\b \x01(\x04R\x06rounds\x12\x16\n" +
-	"\x06ranges\x18\x14 \x01(\rR\x06ranges\"<\n" +
+	"\x06ranges\x18\x14 \x01(\rR\x06ranges\x12\x16\n" +
+	"\x06fitted\x18\x15 \x01(\bR\x06fitted\"\x94\x01\n" +
+	"\bRecalled\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
+	"\x05found\x18\x02 \x03(\v2\x10.parley.v1.FoundR\x05found\x12\x12\n" +
+	"\x04file\x18\x03 \x01(\rR\x04file\x12\x12\n" +
+	"\x04data\x18\x04 \x01(\fR\x04data\x12&\n" +
+	"\x05fault\x18\x05 \x01(\v2\x10.parley.v1.FaultR\x05fault\"<\n" +
 	"\x0eCheckpointName\x12\x10\n" +
 	"\x03dir\x18\x01 \x01(\tR\x03dir\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\"Y\n" +
@@ -6429,7 +6692,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
 	"\x06worker\x18\x02 \x01(\rR\x06worker\x12\x12\n" +
 	"\x04term\x18\x03 \x01(\x04R\x04term\x12\x18\n" +
-	"\amessage\x18\x04 \x01(\tR\amessage\"\xa2\t\n" +
+	"\amessage\x18\x04 \x01(\tR\amessage\"\xcf\t\n" +
 	"\x12CoordinatorMessage\x12.\n" +
 	"\awelcome\x18\x01 \x01(\v2\x12.parley.v1.WelcomeH\x00R\awelcome\x12+\n" +
 	"\x03ack\x18\x02 \x01(\v2\x17.parley.v1.HeartbeatAckH\x00R\x03ack\x12%\n" +
@@ -6456,7 +6719,8 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x04copy\x18\x16 \x01(\v2\x14.parley.v1.CopyOrderH\x00R\x04copy\x12.\n" +
 	"\apromote\x18\x17 \x01(\v2\x12.parley.v1.PromoteH\x00R\apromote\x12(\n" +
 	"\x05piece\x18\x18 \x01(\v2\x10.parley.v1.PieceH\x00R\x05piece\x12+\n" +
-	"\x06absent\x18\x19 \x01(\v2\x11.parley.v1.AbsentH\x00R\x06absent\x120\n" +
+	"\x06absent\x18\x19 \x01(\v2\x11.parley.v1.AbsentH\x00R\x06absent\x12+\n" +
+	"\x06recall\x18\x1a \x01(\v2\x11.parley.v1.RecallH\x00R\x06recall\x120\n" +
 	"\x06stream\x18( \x01(\v2\x16.parley.v1.StreamOrderH\x00R\x06streamB\x06\n" +
 	"\x04body\"k\n" +
 	"\aWelcome\x12\x12\n" +
@@ -6534,7 +6798,12 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x05write\x18\x03 \x01(\bR\x05write\x12\x12\n" +
 	"\x04find\x18\x04 \x01(\bR\x04find\x12\x18\n" +
 	"\arestart\x18\n" +
-	" \x01(\bR\arestart\"G\n" +
+	" \x01(\bR\arestart\"q\n" +
+	"\x06Recall\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
+	"\x04spec\x18\x02 \x01(\fR\x04spec\x12-\n" +
+	"\x04from\x18\x03 \x01(\v2\x19.parley.v1.CheckpointNameR\x04from\x12\x12\n" +
+	"\x04file\x18\x04 \x01(\rR\x04file\"G\n" +
 	"\x05Route\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
 	"\x06ranges\x18\x02 \x03(\tR\x06ranges\x12\x14\n" +
@@ -6562,12 +6831,18 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12-\n" +
 	"\x04name\x18\x02 \x01(\v2\x19.parley.v1.CheckpointNameR\x04name\x12\x16\n" +
 	"\x06ranges\x18\x03 \x03(\rR\x06ranges\x12\x12\n" +
-	"\x04last\x18\x04 \x01(\tR\x04last\"y\n" +
+	"\x04last\x18\x04 \x01(\tR\x04last\"\xbc\x01\n" +
 	"\x06Commit\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12-\n" +
 	"\x04name\x18\x02 \x01(\v2\x19.parley.v1.CheckpointNameR\x04name\x12\x1a\n" +
 	"\bmanifest\x18\x03 \x01(\fR\bmanifest\x12\x12\n" +
-	"\x04keep\x18\x04 \x01(\rR\x04keep\"\t\n" +
+	"\x04keep\x18\x04 \x01(\rR\x04keep\x12-\n" +
+	"\x06fitted\x18\x05 \x03(\v2\x15.parley.v1.FittedFileR\x06fitted\x12\x12\n" +
+	"\x04pass\x18\x06 \x01(\tR\x04pass\"8\n" +
+	"\n" +
+	"FittedFile\x12\x16\n" +
+	"\x06sha256\x18\x01 \x01(\tR\x06sha256\x12\x12\n" +
+	"\x04size\x18\x02 \x01(\x04R\x04size\"\t\n" +
 	"\aDrained\"i\n" +
 	"\x05Range\x12\x14\n" +
 	"\x05range\x18\x01 \x01(\rR\x05range\x12\x0e\n" +
@@ -6648,7 +6923,7 @@ func file_parley_v1_control_proto_rawDescGZIP() []byte {
 	return file_parley_v1_control_proto_rawDescData
 }
 
-var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 73)
+var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 76)
 var file_parley_v1_control_proto_goTypes = []any{
 	(*AgentMessage)(nil),       // 0: parley.v1.AgentMessage
 	(*Hello)(nil),              // 1: parley.v1.Hello
@@ -6670,64 +6945,67 @@ var file_parley_v1_control_proto_goTypes = []any{
 	(*Created)(nil),            // 17: parley.v1.Created
 	(*Probed)(nil),             // 18: parley.v1.Probed
 	(*Found)(nil),              // 19: parley.v1.Found
-	(*CheckpointName)(nil),     // 20: parley.v1.CheckpointName
-	(*Yielded)(nil),            // 21: parley.v1.Yielded
-	(*Copied)(nil),             // 22: parley.v1.Copied
-	(*Promoted)(nil),           // 23: parley.v1.Promoted
-	(*Snapped)(nil),            // 24: parley.v1.Snapped
-	(*Committed)(nil),          // 25: parley.v1.Committed
-	(*Delivered)(nil),          // 26: parley.v1.Delivered
-	(*Drain)(nil),              // 27: parley.v1.Drain
-	(*Fenced)(nil),             // 28: parley.v1.Fenced
-	(*Fence)(nil),              // 29: parley.v1.Fence
-	(*WorkerEnd)(nil),          // 30: parley.v1.WorkerEnd
-	(*Unit)(nil),               // 31: parley.v1.Unit
-	(*Evaluated)(nil),          // 32: parley.v1.Evaluated
-	(*Summary)(nil),            // 33: parley.v1.Summary
-	(*Saved)(nil),              // 34: parley.v1.Saved
-	(*Refused)(nil),            // 35: parley.v1.Refused
-	(*CoordinatorMessage)(nil), // 36: parley.v1.CoordinatorMessage
-	(*Welcome)(nil),            // 37: parley.v1.Welcome
-	(*HeartbeatAck)(nil),       // 38: parley.v1.HeartbeatAck
-	(*Absent)(nil),             // 39: parley.v1.Absent
-	(*Scan)(nil),               // 40: parley.v1.Scan
-	(*SharedScan)(nil),         // 41: parley.v1.SharedScan
-	(*Fit)(nil),                // 42: parley.v1.Fit
-	(*Prepare)(nil),            // 43: parley.v1.Prepare
-	(*Create)(nil),             // 44: parley.v1.Create
-	(*Probe)(nil),              // 45: parley.v1.Probe
-	(*Route)(nil),              // 46: parley.v1.Route
-	(*Yield)(nil),              // 47: parley.v1.Yield
-	(*CopyOrder)(nil),          // 48: parley.v1.CopyOrder
-	(*Promote)(nil),            // 49: parley.v1.Promote
-	(*Snapshot)(nil),           // 50: parley.v1.Snapshot
-	(*Commit)(nil),             // 51: parley.v1.Commit
-	(*Drained)(nil),            // 52: parley.v1.Drained
-	(*Range)(nil),              // 53: parley.v1.Range
-	(*FenceOrder)(nil),         // 54: parley.v1.FenceOrder
-	(*Assign)(nil),             // 55: parley.v1.Assign
-	(*Assignment)(nil),         // 56: parley.v1.Assignment
-	(*Release)(nil),            // 57: parley.v1.Release
-	(*Evaluate)(nil),           // 58: parley.v1.Evaluate
-	(*Save)(nil),               // 59: parley.v1.Save
-	(*Poll)(nil),               // 60: parley.v1.Poll
-	(*End)(nil),                // 61: parley.v1.End
-	(*Forget)(nil),             // 62: parley.v1.Forget
-	(*Deliver)(nil),            // 63: parley.v1.Deliver
-	(*StreamOrder)(nil),        // 64: parley.v1.StreamOrder
-	(*StreamReport)(nil),       // 65: parley.v1.StreamReport
-	nil,                        // 66: parley.v1.Heartbeat.FailedEntry
-	nil,                        // 67: parley.v1.Heartbeat.SavedEntry
-	nil,                        // 68: parley.v1.Heartbeat.HeardEntry
-	nil,                        // 69: parley.v1.Heartbeat.JobMemoryEntry
-	nil,                        // 70: parley.v1.Resources.StoredEntry
-	nil,                        // 71: parley.v1.Snapped.PartsEntry
-	nil,                        // 72: parley.v1.Summary.ConfusionEntry
-	(*Spent)(nil),              // 73: parley.v1.Spent
-	(*Fault)(nil),              // 74: parley.v1.Fault
-	(*Claim)(nil),              // 75: parley.v1.Claim
-	(*GetRowsRequest)(nil),     // 76: parley.v1.GetRowsRequest
-	(*GetRowsReply)(nil),       // 77: parley.v1.GetRowsReply
+	(*Recalled)(nil),           // 20: parley.v1.Recalled
+	(*CheckpointName)(nil),     // 21: parley.v1.CheckpointName
+	(*Yielded)(nil),            // 22: parley.v1.Yielded
+	(*Copied)(nil),             // 23: parley.v1.Copied
+	(*Promoted)(nil),           // 24: parley.v1.Promoted
+	(*Snapped)(nil),            // 25: parley.v1.Snapped
+	(*Committed)(nil),          // 26: parley.v1.Committed
+	(*Delivered)(nil),          // 27: parley.v1.Delivered
+	(*Drain)(nil),              // 28: parley.v1.Drain
+	(*Fenced)(nil),             // 29: parley.v1.Fenced
+	(*Fence)(nil),              // 30: parley.v1.Fence
+	(*WorkerEnd)(nil),          // 31: parley.v1.WorkerEnd
+	(*Unit)(nil),               // 32: parley.v1.Unit
+	(*Evaluated)(nil),          // 33: parley.v1.Evaluated
+	(*Summary)(nil),            // 34: parley.v1.Summary
+	(*Saved)(nil),              // 35: parley.v1.Saved
+	(*Refused)(nil),            // 36: parley.v1.Refused
+	(*CoordinatorMessage)(nil), // 37: parley.v1.CoordinatorMessage
+	(*Welcome)(nil),            // 38: parley.v1.Welcome
+	(*HeartbeatAck)(nil),       // 39: parley.v1.HeartbeatAck
+	(*Absent)(nil),             // 40: parley.v1.Absent
+	(*Scan)(nil),               // 41: parley.v1.Scan
+	(*SharedScan)(nil),         // 42: parley.v1.SharedScan
+	(*Fit)(nil),                // 43: parley.v1.Fit
+	(*Prepare)(nil),            // 44: parley.v1.Prepare
+	(*Create)(nil),             // 45: parley.v1.Create
+	(*Probe)(nil),              // 46: parley.v1.Probe
+	(*Recall)(nil),             // 47: parley.v1.Recall
+	(*Route)(nil),              // 48: parley.v1.Route
+	(*Yield)(nil),              // 49: parley.v1.Yield
+	(*CopyOrder)(nil),          // 50: parley.v1.CopyOrder
+	(*Promote)(nil),            // 51: parley.v1.Promote
+	(*Snapshot)(nil),           // 52: parley.v1.Snapshot
+	(*Commit)(nil),             // 53: parley.v1.Commit
+	(*FittedFile)(nil),         // 54: parley.v1.FittedFile
+	(*Drained)(nil),            // 55: parley.v1.Drained
+	(*Range)(nil),              // 56: parley.v1.Range
+	(*FenceOrder)(nil),         // 57: parley.v1.FenceOrder
+	(*Assign)(nil),             // 58: parley.v1.Assign
+	(*Assignment)(nil),         // 59: parley.v1.Assignment
+	(*Release)(nil),            // 60: parley.v1.Release
+	(*Evaluate)(nil),           // 61: parley.v1.Evaluate
+	(*Save)(nil),               // 62: parley.v1.Save
+	(*Poll)(nil),               // 63: parley.v1.Poll
+	(*End)(nil),                // 64: parley.v1.End
+	(*Forget)(nil),             // 65: parley.v1.Forget
+	(*Deliver)(nil),            // 66: parley.v1.Deliver
+	(*StreamOrder)(nil),        // 67: parley.v1.StreamOrder
+	(*StreamReport)(nil),       // 68: parley.v1.StreamReport
+	nil,                        // 69: parley.v1.Heartbeat.FailedEntry
+	nil,                        // 70: parley.v1.Heartbeat.SavedEntry
+	nil,                        // 71: parley.v1.Heartbeat.HeardEntry
+	nil,                        // 72: parley.v1.Heartbeat.JobMemoryEntry
+	nil,                        // 73: parley.v1.Resources.StoredEntry
+	nil,                        // 74: parley.v1.Snapped.PartsEntry
+	nil,                        // 75: parley.v1.Summary.ConfusionEntry
+	(*Spent)(nil),              // 76: parley.v1.Spent
+	(*Fault)(nil),              // 77: parley.v1.Fault
+	(*Claim)(nil),              // 78: parley.v1.Claim
+	(*GetRowsRequest)(nil),     // 79: parley.v1.GetRowsRequest
+	(*GetRowsReply)(nil),       // 80: parley.v1.GetRowsReply
 }
 var file_parley_v1_control_proto_depIdxs = []int32{
 	1,   // 0: parley.v1.AgentMessage.hello:type_name -> parley.v1.Hello
@@ -6735,117 +7013,123 @@ var file_parley_v1_control_proto_depIdxs = []int32{
 	13,  // 2: parley.v1.AgentMessage.scanned:type_name -> parley.v1.Scanned
 	15,  // 3: parley.v1.AgentMessage.prepared:type_name -> parley.v1.Prepared
 	17,  // 4: parley.v1.AgentMessage.created:type_name -> parley.v1.Created
-	28,  // 5: parley.v1.AgentMessage.fenced:type_name -> parley.v1.Fenced
-	30,  // 6: parley.v1.AgentMessage.worker_end:type_name -> parley.v1.WorkerEnd
-	32,  // 7: parley.v1.AgentMessage.evaluated:type_name -> parley.v1.Evaluated
-	34,  // 8: parley.v1.AgentMessage.saved:type_name -> parley.v1.Saved
-	35,  // 9: parley.v1.AgentMessage.refused:type_name -> parley.v1.Refused
+	29,  // 5: parley.v1.AgentMessage.fenced:type_name -> parley.v1.Fenced
+	31,  // 6: parley.v1.AgentMessage.worker_end:type_name -> parley.v1.WorkerEnd
+	33,  // 7: parley.v1.AgentMessage.evaluated:type_name -> parley.v1.Evaluated
+	35,  // 8: parley.v1.AgentMessage.saved:type_name -> parley.v1.Saved
+	36,  // 9: parley.v1.AgentMessage.refused:type_name -> parley.v1.Refused
 	14,  // 10: parley.v1.AgentMessage.fitted:type_name -> parley.v1.Fitted
 	18,  // 11: parley.v1.AgentMessage.probed:type_name -> parley.v1.Probed
-	21,  // 12: parley.v1.AgentMessage.yielded:type_name -> parley.v1.Yielded
-	24,  // 13: parley.v1.AgentMessage.snapped:type_name -> parley.v1.Snapped
-	25,  // 14: parley.v1.AgentMessage.committed:type_name -> parley.v1.Committed
-	27,  // 15: parley.v1.AgentMessage.drain:type_name -> parley.v1.Drain
-	26,  // 16: parley.v1.AgentMessage.delivered:type_name -> parley.v1.Delivered
-	22,  // 17: parley.v1.AgentMessage.copied:type_name -> parley.v1.Copied
-	23,  // 18: parley.v1.AgentMessage.promoted:type_name -> parley.v1.Promoted
+	22,  // 12: parley.v1.AgentMessage.yielded:type_name -> parley.v1.Yielded
+	25,  // 13: parley.v1.AgentMessage.snapped:type_name -> parley.v1.Snapped
+	26,  // 14: parley.v1.AgentMessage.committed:type_name -> parley.v1.Committed
+	28,  // 15: parley.v1.AgentMessage.drain:type_name -> parley.v1.Drain
+	27,  // 16: parley.v1.AgentMessage.delivered:type_name -> parley.v1.Delivered
+	23,  // 17: parley.v1.AgentMessage.copied:type_name -> parley.v1.Copied
+	24,  // 18: parley.v1.AgentMessage.promoted:type_name -> parley.v1.Promoted
 	3,   // 19: parley.v1.AgentMessage.piece:type_name -> parley.v1.Piece
 	16,  // 20: parley.v1.AgentMessage.remark:type_name -> parley.v1.Remark
-	65,  // 21: parley.v1.AgentMessage.stream:type_name -> parley.v1.StreamReport
-	4,   // 22: parley.v1.Hello.holds:type_name -> parley.v1.Holding
-	7,   // 23: parley.v1.Hello.counters:type_name -> parley.v1.Counters
-	2,   // 24: parley.v1.Hello.predecessor:type_name -> parley.v1.Death
-	9,   // 25: parley.v1.Holding.workers:type_name -> parley.v1.WorkerStatus
-	9,   // 26: parley.v1.Heartbeat.workers:type_name -> parley.v1.WorkerStatus
-	10,  // 27: parley.v1.Heartbeat.ranges:type_name -> parley.v1.RangeStatus
-	66,  // 28: parley.v1.Heartbeat.failed:type_name -> parley.v1.Heartbeat.FailedEntry
-	8,   // 29: parley.v1.Heartbeat.resources:type_name -> parley.v1.Resources
-	7,   // 30: parley.v1.Heartbeat.counters:type_name -> parley.v1.Counters
-	67,  // 31: parley.v1.Heartbeat.saved:type_name -> parley.v1.Heartbeat.SavedEntry
-	68,  // 32: parley.v1.Heartbeat.heard:type_name -> parley.v1.Heartbeat.HeardEntry
-	69,  // 33: parley.v1.Heartbeat.job_memory:type_name -> parley.v1.Heartbeat.JobMemoryEntry
-	6,   // 34: parley.v1.Heartbeat.unreached:type_name -> parley.v1.LinkFailure
-	70,  // 35: parley.v1.Resources.stored:type_name -> parley.v1.Resources.StoredEntry
-	73,  // 36: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
-	11,  // 37: parley.v1.RangeStatus.tallies:type_name -> parley.v1.Tally
-	12,  // 38: parley.v1.Tally.step:type_name -> parley.v1.Step
-	74,  // 39: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
-	31,  // 40: parley.v1.Fitted.unit:type_name -> parley.v1.Unit
-	74,  // 41: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
-	31,  // 42: parley.v1.Fitted.merged:type_name -> parley.v1.Unit
-	74,  // 43: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
-	74,  // 44: parley.v1.Created.fault:type_name -> parley.v1.Fault
-	19,  // 45: parley.v1.Probed.found:type_name -> parley.v1.Found
-	74,  // 46: parley.v1.Probed.fault:type_name -> parley.v1.Fault
-	20,  // 47: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
-	74,  // 48: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
-	74,  // 49: parley.v1.Copied.fault:type_name -> parley.v1.Fault
-	74,  // 50: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
-	20,  // 51: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
-	71,  // 52: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
-	74,  // 53: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
-	20,  // 54: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
-	74,  // 55: parley.v1.Committed.fault:type_name -> parley.v1.Fault
-	74,  // 56: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
-	29,  // 57: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
-	74,  // 58: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
-	74,  // 59: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
-	73,  // 60: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
-	31,  // 61: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
-	33,  // 62: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
-	74,  // 63: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
-	72,  // 64: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
-	74,  // 65: parley.v1.Saved.fault:type_name -> parley.v1.Fault
-	37,  // 66: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
-	38,  // 67: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
-	40,  // 68: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
-	43,  // 69: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
-	44,  // 70: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
-	54,  // 71: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
-	55,  // 72: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
-	57,  // 73: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
-	58,  // 74: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
-	59,  // 75: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
-	61,  // 76: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
-	60,  // 77: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
-	42,  // 78: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
-	45,  // 79: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
-	46,  // 80: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
-	47,  // 81: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
-	50,  // 82: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
-	51,  // 83: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
-	52,  // 84: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
-	62,  // 85: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
-	63,  // 86: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
-	48,  // 87: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
-	49,  // 88: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
-	3,   // 89: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
-	39,  // 90: parley.v1.CoordinatorMessage.absent:type_name -> parley.v1.Absent
-	64,  // 91: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
-	41,  // 92: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
-	41,  // 93: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
-	31,  // 94: parley.v1.Fit.units:type_name -> parley.v1.Unit
-	53,  // 95: parley.v1.Create.ranges:type_name -> parley.v1.Range
-	20,  // 96: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
-	20,  // 97: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
-	20,  // 98: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
-	29,  // 99: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
-	56,  // 100: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
-	56,  // 101: parley.v1.Release.workers:type_name -> parley.v1.Assignment
-	31,  // 102: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
-	75,  // 103: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
-	59,  // 104: parley.v1.StreamOrder.save:type_name -> parley.v1.Save
-	74,  // 105: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
-	74,  // 106: parley.v1.Heartbeat.FailedEntry.value:type_name -> parley.v1.Fault
-	0,   // 107: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
-	76,  // 108: parley.v1.Control.GetDictionary:input_type -> parley.v1.GetRowsRequest
-	36,  // 109: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
-	77,  // 110: parley.v1.Control.GetDictionary:output_type -> parley.v1.GetRowsReply
-	109, // [109:111] is the sub-list for method output_type
-	107, // [107:109] is the sub-list for method input_type
-	107, // [107:107] is the sub-list for extension type_name
-	107, // [107:107] is the sub-list for extension extendee
-	0,   // [0:107] is the sub-list for field type_name
+	20,  // 21: parley.v1.AgentMessage.recalled:type_name -> parley.v1.Recalled
+	68,  // 22: parley.v1.AgentMessage.stream:type_name -> parley.v1.StreamReport
+	4,   // 23: parley.v1.Hello.holds:type_name -> parley.v1.Holding
+	7,   // 24: parley.v1.Hello.counters:type_name -> parley.v1.Counters
+	2,   // 25: parley.v1.Hello.predecessor:type_name -> parley.v1.Death
+	9,   // 26: parley.v1.Holding.workers:type_name -> parley.v1.WorkerStatus
+	9,   // 27: parley.v1.Heartbeat.workers:type_name -> parley.v1.WorkerStatus
+	10,  // 28: parley.v1.Heartbeat.ranges:type_name -> parley.v1.RangeStatus
+	69,  // 29: parley.v1.Heartbeat.failed:type_name -> parley.v1.Heartbeat.FailedEntry
+	8,   // 30: parley.v1.Heartbeat.resources:type_name -> parley.v1.Resources
+	7,   // 31: parley.v1.Heartbeat.counters:type_name -> parley.v1.Counters
+	70,  // 32: parley.v1.Heartbeat.saved:type_name -> parley.v1.Heartbeat.SavedEntry
+	71,  // 33: parley.v1.Heartbeat.heard:type_name -> parley.v1.Heartbeat.HeardEntry
+	72,  // 34: parley.v1.Heartbeat.job_memory:type_name -> parley.v1.Heartbeat.JobMemoryEntry
+	6,   // 35: parley.v1.Heartbeat.unreached:type_name -> parley.v1.LinkFailure
+	73,  // 36: parley.v1.Resources.stored:type_name -> parley.v1.Resources.StoredEntry
+	76,  // 37: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
+	11,  // 38: parley.v1.RangeStatus.tallies:type_name -> parley.v1.Tally
+	12,  // 39: parley.v1.Tally.step:type_name -> parley.v1.Step
+	77,  // 40: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
+	32,  // 41: parley.v1.Fitted.unit:type_name -> parley.v1.Unit
+	77,  // 42: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
+	32,  // 43: parley.v1.Fitted.merged:type_name -> parley.v1.Unit
+	77,  // 44: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
+	77,  // 45: parley.v1.Created.fault:type_name -> parley.v1.Fault
+	19,  // 46: parley.v1.Probed.found:type_name -> parley.v1.Found
+	77,  // 47: parley.v1.Probed.fault:type_name -> parley.v1.Fault
+	21,  // 48: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
+	19,  // 49: parley.v1.Recalled.found:type_name -> parley.v1.Found
+	77,  // 50: parley.v1.Recalled.fault:type_name -> parley.v1.Fault
+	77,  // 51: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
+	77,  // 52: parley.v1.Copied.fault:type_name -> parley.v1.Fault
+	77,  // 53: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
+	21,  // 54: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
+	74,  // 55: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
+	77,  // 56: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
+	21,  // 57: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
+	77,  // 58: parley.v1.Committed.fault:type_name -> parley.v1.Fault
+	77,  // 59: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
+	30,  // 60: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
+	77,  // 61: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
+	77,  // 62: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
+	76,  // 63: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
+	32,  // 64: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
+	34,  // 65: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
+	77,  // 66: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
+	75,  // 67: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
+	77,  // 68: parley.v1.Saved.fault:type_name -> parley.v1.Fault
+	38,  // 69: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
+	39,  // 70: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
+	41,  // 71: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
+	44,  // 72: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
+	45,  // 73: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
+	57,  // 74: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
+	58,  // 75: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
+	60,  // 76: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
+	61,  // 77: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
+	62,  // 78: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
+	64,  // 79: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
+	63,  // 80: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
+	43,  // 81: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
+	46,  // 82: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
+	48,  // 83: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
+	49,  // 84: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
+	52,  // 85: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
+	53,  // 86: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
+	55,  // 87: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
+	65,  // 88: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
+	66,  // 89: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
+	50,  // 90: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
+	51,  // 91: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
+	3,   // 92: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
+	40,  // 93: parley.v1.CoordinatorMessage.absent:type_name -> parley.v1.Absent
+	47,  // 94: parley.v1.CoordinatorMessage.recall:type_name -> parley.v1.Recall
+	67,  // 95: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
+	42,  // 96: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
+	42,  // 97: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
+	32,  // 98: parley.v1.Fit.units:type_name -> parley.v1.Unit
+	56,  // 99: parley.v1.Create.ranges:type_name -> parley.v1.Range
+	21,  // 100: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
+	21,  // 101: parley.v1.Recall.from:type_name -> parley.v1.CheckpointName
+	21,  // 102: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
+	21,  // 103: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
+	54,  // 104: parley.v1.Commit.fitted:type_name -> parley.v1.FittedFile
+	30,  // 105: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
+	59,  // 106: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
+	59,  // 107: parley.v1.Release.workers:type_name -> parley.v1.Assignment
+	32,  // 108: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
+	78,  // 109: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
+	62,  // 110: parley.v1.StreamOrder.save:type_name -> parley.v1.Save
+	77,  // 111: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
+	77,  // 112: parley.v1.Heartbeat.FailedEntry.value:type_name -> parley.v1.Fault
+	0,   // 113: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
+	79,  // 114: parley.v1.Control.GetDictionary:input_type -> parley.v1.GetRowsRequest
+	37,  // 115: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
+	80,  // 116: parley.v1.Control.GetDictionary:output_type -> parley.v1.GetRowsReply
+	115, // [115:117] is the sub-list for method output_type
+	113, // [113:115] is the sub-list for method input_type
+	113, // [113:113] is the sub-list for extension type_name
+	113, // [113:113] is the sub-list for extension extendee
+	0,   // [0:113] is the sub-list for field type_name
 }
 
 func init() { file_parley_v1_control_proto_init() }
@@ -6877,10 +7161,11 @@ func file_parley_v1_control_proto_init() {
 		(*AgentMessage_Promoted)(nil),
 		(*AgentMessage_Piece)(nil),
 		(*AgentMessage_Remark)(nil),
+		(*AgentMessage_Recalled)(nil),
 		(*AgentMessage_Stream)(nil),
 	}
 	file_parley_v1_control_proto_msgTypes[8].OneofWrappers = []any{}
-	file_parley_v1_control_proto_msgTypes[36].OneofWrappers = []any{
+	file_parley_v1_control_proto_msgTypes[37].OneofWrappers = []any{
 		(*CoordinatorMessage_Welcome)(nil),
 		(*CoordinatorMessage_Ack)(nil),
 		(*CoordinatorMessage_Scan)(nil),
@@ -6906,6 +7191,7 @@ func file_parley_v1_control_proto_init() {
 		(*CoordinatorMessage_Promote)(nil),
 		(*CoordinatorMessage_Piece)(nil),
 		(*CoordinatorMessage_Absent)(nil),
+		(*CoordinatorMessage_Recall)(nil),
 		(*CoordinatorMessage_Stream)(nil),
 	}
 	type x struct{}
@@ -6914,7 +7200,7 @@ func file_parley_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_control_proto_rawDesc), len(file_parley_v1_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   73,
+			NumMessages:   76,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
