@@ -129,7 +129,7 @@ class Experiment:
 
     def memory(self) -> None:
         """Trains tables that are larger than the memory of the GPU which the process may use."""
-        keys = ["data.min_count=1", f"run.batch={self.batch // 4}"]
+        keys = ["data.min_count=1", f"run.batch={self.batch // 8}"]
         free, capped = (self.train(name, *keys) for name in ("Uncapped", "Capped"))
         size = (capped.output / "model/params.safetensors").stat().st_size
         ratio = capped.rows_per_second / free.rows_per_second

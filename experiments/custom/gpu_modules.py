@@ -11,7 +11,7 @@ from torch import Tensor, nn
 from dcn import DCN
 
 # The GPU memory that Capped may use.
-CAP_BYTES = 600_000_000
+CAP_BYTES = 330_000_000
 
 
 class Order(nn.Module):
@@ -32,7 +32,7 @@ class Order(nn.Module):
 
 
 class Uncapped(DCN):
-    width = 128
+    width = 64
 
 
 class Capped(Uncapped):
