@@ -101,9 +101,6 @@ func TestDelivered(t *testing.T) {
 	})
 	id := submit(elsewhere, false)
 	until("nobody sees the output", func() bool { return strings.Contains(warning(id), "no node sees the output") })
-	if s, err := cl.Status(t.Context(), id); err != nil || !s.GetJobs()[0].GetDeliveryFailed() {
-		t.Errorf("parley wait would succeed (%v)", err)
-	}
 	if _, err := artifact.Open(elsewhere); err == nil {
 		t.Error("a model was written where no claim is")
 	}

@@ -29,9 +29,9 @@ func waitCommand() *cobra.Command {
 		Long: `Wait blocks until all the given jobs have ended, and prints the outcome of each. Interrupting it
 does not affect the jobs.
 
-When it returns, the results of detached jobs are in their output directories. It is an error if no
-node could write them there. parley job fetch then downloads them. It also downloads the results of
-a job that was submitted over HTTP, which stay on the cluster.
+When it returns, the results of detached jobs are in their output directories. It is an error if a
+node has access to the output but cannot write the results. If no node has access, that is a warning,
+or an error for a job with run.publish. In all cases parley job fetch downloads the results.
 
 Exit codes: 0 all jobs succeeded; 1 a job failed, was stopped or is still running after --timeout,
 or its results could not be written; 2 usage error, or unknown job; 3 cluster unreachable; 4 all
@@ -91,7 +91,7 @@ func waitAll(ctx context.Context, cl *client.Client, ids []string, timeout time.
 		}
 		if end.Undelivered != "" {
 			warnf("job %s: %s", id, end.Undelivered)
-			if j.GetDeliveryFailed() {
+			if j.GetDeliveryFailed() || publishesVersion(j) {
 				unwritten++
 			}
 		}
@@ -105,6 +105,13 @@ func waitAll(ctx context.Context, cl *client.Client, ids []string, timeout time.
 		return exit.With(exit.Unmet, fmt.Errorf("the models of %d of %d jobs were rejected", rejected, len(ids)))
 	}
 	return nil
+}
+
+// publishesVersion reports whether a job is to publish a version. Such a job has not done its work until the model is
+// in its output, since that is where servers look for it.
+func publishesVersion(s *parleyv1.JobStatus) bool {
+	j, err := job.Decode(s.GetSpec())
+	return err == nil && j.Publishes()
 }
 
 // undelivered returns why the results of a job are missing from its output. It returns "" if they are

@@ -48,6 +48,7 @@ type resultDelivery struct {
 type deliveryResult struct {
 	Done        bool   // the results are in the output
 	Undelivered string `json:",omitempty"` // why the delivery has failed
+	Failed      bool   `json:",omitempty"` // the output is there, but cannot be written
 }
 
 // clientLease is how long a client that copies results may be silent before the job shows them as undelivered. It is
@@ -127,8 +128,10 @@ func (jd *jobDriver) deliverLocked(now time.Time, r *jobRecord) {
 	switch {
 	case len(jd.nodes.byNode) == 0 || now.Before(d.waitUntil): // more nodes may register
 	case d.fault != nil:
+		d.Failed = true
 		jd.undeliveredLocked(r, fmt.Sprintf("the results could not be written to %s: %v", r.job.Output, d.fault))
 	default: // a backup may predate the delivery, which removes the claim
+		d.Failed = false
 		jd.undeliveredLocked(r, "no node sees the output "+r.job.Output+
 			", or the job's claim file there is gone, as after a restore from backup")
 	}
@@ -249,7 +252,7 @@ func (d *resultDelivery) describe(m *parleyv1.JobStatus, output string) {
 	case !d.Done:
 		m.Undelivered = cmp.Or(d.Undelivered, "no node sees the output "+output) + fetch
 		m.Warning = m.GetUndelivered()
-		m.DeliveryFailed = true
+		m.DeliveryFailed = d.Failed
 	}
 }
 

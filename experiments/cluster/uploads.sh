@@ -76,7 +76,7 @@ time (docker cp rows.csv "${trainers[0]}:/data/copy" && sync)
 echo "== the client uploads and leaves, and a trainer with a copy is killed"
 time id=$("$parley" train job.yaml output=detached "$at" --detach)
 docker kill "$(holder '[0-9a-f]')" >/dev/null
-"$parley" wait "$id" "$at" || true # no node sees the output; fetch fails if the job has
+"$parley" wait "$id" "$at"
 "$parley" job fetch "$id" detached "$at"
 cmp {local,detached}/model/params.safetensors
 echo "the model is the local one"

@@ -225,10 +225,9 @@ func finishInterrupted(p *place, name string) string {
 	case "stream", "stream-lda":
 		p.ok("train", "job.yaml")
 	case "coordinator", "coordinator-large", "coordinator-where", "raft", "unshared":
-		home, waited := p.dir, exitDone
+		home := p.dir
 		if name == "unshared" {
 			home = p.path("remote")
-			waited = exitFailed // no node sees the output
 		}
 		jobs, _ := filepath.Glob(home + "/node/coordinator/job-*")
 		if len(jobs) != 1 {
@@ -237,9 +236,7 @@ func finishInterrupted(p *place, name string) string {
 		c := parley(p.t, "agent", "--bind", "127.0.0.1:0", "--data-dir", home+"/node")
 		c.Dir = home
 		id, cluster := filepath.Base(jobs[0]), startAgentCommand(p.t, c).Bind
-		if o := p.run("wait", id, "--cluster", cluster); o.code != waited {
-			p.t.Fatalf("wait: %+v", o)
-		}
+		p.ok("wait", id, "--cluster", cluster)
 		p.ok("job", "fetch", id, "out", "--force", "--cluster", cluster) // release 0.1.0 left that to the client
 	default:
 		p.ok("resume", "out")

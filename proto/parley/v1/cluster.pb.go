@@ -1443,7 +1443,7 @@ type JobStatus struct {
 	Delivering     bool                   `protobuf:"varint,30,opt,name=delivering,proto3" json:"delivering,omitempty"`                               // it is over, and a node or its client is about to write its results to the output
 	KeptUntil      int64                  `protobuf:"varint,29,opt,name=kept_until,json=keptUntil,proto3" json:"kept_until,omitempty"`                // when the cluster forgets the job and its model, in milliseconds since 1970; 0: not yet over
 	Undelivered    string                 `protobuf:"bytes,31,opt,name=undelivered,proto3" json:"undelivered,omitempty"`                              // why the results of a job that is done are not in its output
-	DeliveryFailed bool                   `protobuf:"varint,32,opt,name=delivery_failed,json=deliveryFailed,proto3" json:"delivery_failed,omitempty"` // they were to be written to the output, unlike those of a job from HTTP
+	DeliveryFailed bool                   `protobuf:"varint,32,opt,name=delivery_failed,json=deliveryFailed,proto3" json:"delivery_failed,omitempty"` // a node has seen the output, and could not write them
 	Task           string                 `protobuf:"bytes,33,opt,name=task,proto3" json:"task,omitempty"`                                            // the kind of its task, empty for a job that trains
 	Stream         []byte                 `protobuf:"bytes,40,opt,name=stream,proto3" json:"stream,omitempty"`                                        // JSON of artifact.Stream, of a stream job
 	// These are coordinator.Outlook. A time of 0 is unknown.
