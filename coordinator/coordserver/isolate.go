@@ -47,7 +47,8 @@ func (jd *jobDriver) abortLocked(r *jobRecord, cause error) {
 	if r.over {
 		last.Warning = cause.Error()
 		if r.delivery.pending() {
-
+			// The delivery counts as failed, and undeliveredLocked records the reason.
+			r.delivery.Failed = true
 			jd.undeliveredLocked(r, cause.Error())
 		}
 	} else {
