@@ -36,7 +36,7 @@
 //   - takeover.go has the stored state, and adopt.go continues a job under a new coordinator.
 //
 // Training on a dataset (training.go), in the order of the phases:
-//   - scan.go finds the rows, and fit.go and sample.go fit the features.
+//   - scan.go finds the rows, and fit.go and sample.go fit the features. recall.go takes them from a checkpoint instead.
 //   - datacheck.go and classcheck.go reject unsuitable data, and planner.go makes the plan.
 //   - migrate.go resumes from the checkpoints of earlier releases, and trials.go searches for hyperparameters.
 //   - earlystopping.go, timelimit.go and cut.go decide where training ends. curve.go pauses it for validation.

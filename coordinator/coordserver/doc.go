@@ -43,6 +43,7 @@
 //     the others keep a node.
 //   - encode.go and decode.go convert orders and responses to and from protocol buffers. outbox.go sends the orders,
 //     packed.go caches their large fields, and dictionaries.go serves and stores the parts of large dictionaries.
+//     fitted.go packs what checkpoints keep of the fitted features.
 //   - sharing.go requeues jobs that lack memory, and suspects.go finds jobs that kill nodes. memory.go stops a job
 //     that fills the coordinator's own memory.
 //   - deliver.go has a node copy an ended job's model and report to its output directory, or waits for the client to
