@@ -152,6 +152,9 @@ func (l *Listing) addSplits(m *plan.Manifest, scans []rowindex.Scan) []*filehead
 		s.Digest = scan.Digest()
 		s.Holder = scan.Holder
 		lines += scan.Lines
+		ofFile := rowhash.Hash{Sum: f.RowSum}
+		ofFile.Join(scan.Hash, scan.Rows)
+		f.RowSum = ofFile.Sum
 		f.Rows += scan.Rows
 		f.Bytes += scan.Bytes
 		m.Rows += scan.Rows

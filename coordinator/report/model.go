@@ -63,6 +63,7 @@ func Model(j *job.Job, hooks kind.Hooks, machine *coordinator.Machine, version s
 	if !j.IsStream() {
 		// These fingerprints let a later comparison notice that it measures this model on its own training rows.
 		m.TrainedFiles = machine.Manifest().TrainedFiles()
+		m.TrainedContents = machine.Manifest().TrainedContents()
 	}
 	// Training has standardized the columns, which saving folds into the parameters. Kept are the centers that are too
 	// large for that, and which the saved model subtracts itself.

@@ -32,6 +32,7 @@ func (m *Model) Identity() string {
 	same.Sparse = nil
 	same.Metrics = Metrics{}
 	same.TrainedFiles = nil
+	same.TrainedContents = nil
 	text, _ := json.Marshal(&same) // the same fields were read from model.json, or written to it
 	return hexSHA256(text)
 }

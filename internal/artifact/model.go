@@ -122,6 +122,8 @@ type Model struct {
 
 	// TrainedFiles has the plan.File.Fingerprint of files with training rows. Streams and releases up to 0.6.0 have none.
 	TrainedFiles []string `json:"trained_files,omitempty"`
+	// TrainedContents has the plan.File.Content of each of them, or is empty.
+	TrainedContents []string `json:"trained_contents,omitempty"`
 	// TableColumns is plan.Manifest.TableColumns of the training data.
 	TableColumns []string `json:"table_columns,omitempty"`
 

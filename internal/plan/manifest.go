@@ -270,6 +270,8 @@ type File struct {
 	Bytes  int64  // of text, after decompression; of typed rows, as csv
 	Header int    `json:",omitempty"` // index into Manifest.Headers
 	Rows   int64
+	// RowSum is the hash of its rows, as they enter Manifest.SHA256. It is 0 before the scan.
+	RowSum uint64 `json:",omitempty"`
 	// HeaderCRC32C is that of the lines with the names of the columns, which no piece
 	// holds; 0 where there are none.
 	HeaderCRC32C uint32 `json:",omitempty"`

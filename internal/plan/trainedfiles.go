@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+
+	"parley/internal/linalg/buffer"
 )
 
 // Fingerprint identifies a file and the rows that were read from it, without its content. It covers the file's size,
@@ -23,20 +25,28 @@ func (f File) Fingerprint() string {
 	return fmt.Sprintf("%x", sum[:6])
 }
 
-// MostTrainedFiles bounds TrainedFiles to about 20 kB of model.json.
+// MostTrainedFiles bounds TrainedFiles to about 40 kB of model.json.
 const MostTrainedFiles = 1024
 
 // TrainedFiles returns the Fingerprint of each file that surely has training rows. Of very many files it returns the
 // last ones, which in a partitioned dataset are the newest, and so the likeliest to be compared on.
-func (m *Manifest) TrainedFiles() (fingerprints []string) {
+func (m *Manifest) TrainedFiles() []string { return buffer.Map(m.trainedFiles(), File.Fingerprint) }
+
+// TrainedContents returns the Content of the same files.
+func (m *Manifest) TrainedContents() []string { return buffer.Map(m.trainedFiles(), File.Content) }
+
+// Content tells a file from one that was rewritten with the same Fingerprint. It also depends on which columns are read.
+func (f File) Content() string { return fmt.Sprintf("%08x", uint32(f.RowSum)) }
+
+func (m *Manifest) trainedFiles() (files []File) {
 	var first int64
 	for _, f := range m.Files {
 		if f.Rows > 0 && m.surelyTrains(first, first+f.Rows) {
-			fingerprints = append(fingerprints, f.Fingerprint())
+			files = append(files, f)
 		}
 		first += f.Rows
 	}
-	return fingerprints[max(0, len(fingerprints)-MostTrainedFiles):]
+	return files[max(0, len(files)-MostTrainedFiles):]
 }
 
 // surelyTrains reports whether some of the rows from first to end are trained on. The manifest counts training rows only

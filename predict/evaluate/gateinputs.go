@@ -40,14 +40,34 @@ type fileRun struct {
 	place string
 }
 
+// learnedFiles reports for each file whether a model was trained on it as it is now. If all of several files seem
+// rewritten, the job reads other columns than the model's did, so their contents cannot be compared.
+func learnedFiles(train *plan.Manifest, m *artifact.Model) []bool {
+	isNamed := make([]bool, len(train.Files))
+	isUnchanged := make([]bool, len(train.Files))
+	named := 0
+	for i, f := range train.Files {
+		if at := slices.Index(m.TrainedFiles, f.Fingerprint()); at >= 0 {
+			named++
+			isNamed[i] = true
+			isUnchanged[i] = at >= len(m.TrainedContents) || m.TrainedContents[at] == f.Content()
+		}
+	}
+	if named > 1 && !slices.Contains(isUnchanged, true) {
+		return isNamed
+	}
+	return isUnchanged
+}
+
 // newFiles returns the files that a model was not trained on. Each partition of a time is a place of its own, so that a
 // broken day does not hide among later ones. Other partitions, such as shops, may well differ from the whole.
 func newFiles(train *plan.Manifest, m *artifact.Model) (runs []fileRun) {
 	var row int64
+	isLearned := learnedFiles(train, m)
 	for i, f := range train.Files {
 		row += f.Rows
 		isListed := len(train.Files)-i <= plan.MostTrainedFiles // or else the model does not tell
-		if f.Rows == 0 || !isListed || slices.Contains(m.TrainedFiles, f.Fingerprint()) {
+		if f.Rows == 0 || !isListed || isLearned[i] {
 			continue
 		}
 		place := cmp.Or(timePartitionOf(train, f), "the new rows")
@@ -73,17 +93,20 @@ func timePartitionOf(train *plan.Manifest, f plan.File) string {
 
 // hasLearnedFrom reports whether a model was trained on some file of a partition of times.
 func hasLearnedFrom(train *plan.Manifest, m *artifact.Model, place string) bool {
-	return slices.ContainsFunc(train.Files, func(f plan.File) bool {
-		return timePartitionOf(train, f) == place && slices.Contains(m.TrainedFiles, f.Fingerprint())
-	})
+	for i, isLearned := range learnedFiles(train, m) {
+		if isLearned && timePartitionOf(train, train.Files[i]) == place {
+			return true
+		}
+	}
+	return false
 }
 
 // lastLearnedFile returns the last file with rows that a model was trained on, if the data still has one.
 func lastLearnedFile(train *plan.Manifest, m *artifact.Model) (run fileRun, found bool) {
 	var row int64
+	isLearned := learnedFiles(train, m)
 	for i, f := range train.Files {
-		isListed := len(train.Files)-i <= plan.MostTrainedFiles
-		if f.Rows > 0 && isListed && slices.Contains(m.TrainedFiles, f.Fingerprint()) {
+		if f.Rows > 0 && isLearned[i] {
 			run = fileRun{first: i, end: i + 1, rows: offline.Unit{First: row, Rows: f.Rows}}
 		}
 		row += f.Rows

@@ -238,6 +238,16 @@ func TestConstantLabels(t *testing.T) {
 	}
 }
 
+// TestRewrittenDay: a learned file with the same name and size, but other rows, is checked like a new one.
+func TestRewrittenDay(t *testing.T) {
+	t.Parallel()
+	l := newDailyLake(t, 1, 2, 3)
+	l.train(exitDone, "")
+	const day = "lake/dt=2026-03-02/part.csv"
+	l.write(day, strings.ReplaceAll(l.read(day), ",1\n", ",0\n"))
+	l.train(exitUnmet, "in dt=2026-03-02 it has the same value in all rows", "run.publish.require=rows>0")
+}
+
 // TestLaterTimesAreNoChangedInputs: the newest day lies beyond the times of every earlier version.
 func TestLaterTimesAreNoChangedInputs(t *testing.T) {
 	t.Parallel()
