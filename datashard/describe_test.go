@@ -21,6 +21,7 @@ import (
 	"parley/datashard/format/libsvm"
 	"parley/datashard/rawfile"
 	"parley/datashard/rowcache"
+	"parley/datashard/rowhash"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -159,8 +160,12 @@ func TestManifestOfAwkwardText(t *testing.T) {
 	for _, chunk := range []int64{1, 5, rawfile.DefaultLimits.Chunk} {
 		d := open(t, dir, Options{})
 		d.listing.sizes.Chunk = chunk
-		if diff := cmp.Diff(want, manifestOf(t, d), cmpopts.IgnoreFields(plan.Manifest{}, "Splits", "Headers"), cmpopts.IgnoreFields(plan.File{}, "Stored")); diff != "" {
+		got := manifestOf(t, d)
+		if diff := cmp.Diff(want, got, cmpopts.IgnoreFields(plan.Manifest{}, "Splits", "Headers"), cmpopts.IgnoreFields(plan.File{}, "Stored", "RowSum")); diff != "" {
 			t.Errorf("chunks of %d bytes: (-want +got)\n%s", chunk, diff)
+		}
+		if second := (rowhash.Hash{Sum: got.Files[1].RowSum}); second.Hex(3) != hashOf("0 1:1 # x\n-0 2:2\n2 5:1\n") {
+			t.Errorf("chunks of %d bytes: the second file has the hash of other rows", chunk)
 		}
 	}
 }
