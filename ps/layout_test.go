@@ -1,6 +1,7 @@
 package ps
 
 import (
+	"hash/crc32"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -8,7 +9,6 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
-	"parley/internal/storage/checksum"
 	"parley/method/fm/gibbs"
 	"parley/method/fm/stagewise"
 	"parley/method/linear/newton"
@@ -87,10 +87,10 @@ func layoutChecksum(t *testing.T, method OptimizerMethod, kind string, moves boo
 		}
 		mustPush(t, r, push)
 		h, p := r.Handover(), r.progress.current(r.solver(), r.round.tally.Rows)
-		sum = checksum.Update(sum, bytesOf(h.Snapshot.State))
-		sum = checksum.Update(sum, bytesOf(h.Snapshot.Memory))
-		sum = checksum.Update(sum, bytesOf(h.Undo.Values))
-		sum = checksum.Update(sum, bytesOf(linalg.Singles([]float64{r.L2(), p.Objective, p.Measure, p.Threshold, p.Weight, p.Done, float64(p.Fold)})))
+		sum = crc32.Update(sum, castagnoli, bytesOf(h.Snapshot.State))
+		sum = crc32.Update(sum, castagnoli, bytesOf(h.Snapshot.Memory))
+		sum = crc32.Update(sum, castagnoli, bytesOf(h.Undo.Values))
+		sum = crc32.Update(sum, castagnoli, bytesOf(linalg.Singles([]float64{r.L2(), p.Objective, p.Measure, p.Threshold, p.Weight, p.Done, float64(p.Fold)})))
 		if moves {
 			var err error
 			if r, err = Adopt(r.spec, h); err != nil {

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"io/fs"
 	"math"
@@ -13,7 +14,6 @@ import (
 	"path/filepath"
 
 	"parley/internal/rows/batch"
-	"parley/internal/storage/checksum"
 )
 
 // errDamaged says that a file is not what writeFile writes for the shard.
@@ -73,7 +73,7 @@ func write(f io.Writer, id shardIdentity, rows *batch.CSR) error {
 	body := pieces(rows)
 	crc := uint32(0)
 	for _, p := range body {
-		crc = checksum.Update(crc, p)
+		crc = crc32.Update(crc, castagnoli, p)
 	}
 	head, tail := layoutOf(rows).frame(id, int64(len(rows.Labels)), int64(len(rows.Columns)), crc)
 	w := bufio.NewWriterSize(f, 16<<10)
@@ -174,7 +174,7 @@ func (l *fileLayout) read(dst *batch.RowBuffer, f io.ReaderAt, head []byte, id s
 	if err := readAt(f, tail, int64(len(head)+4*len(body))); err != nil {
 		return err
 	}
-	crc := checksum.Update(0, bytesOf(body))
+	crc := crc32.Checksum(bytesOf(body), castagnoli)
 	wantHead, wantTail := l.frame(id, rows, nonzeros, crc)
 	if !bytes.Equal(head, wantHead) || !bytes.Equal(tail, wantTail) {
 		return errDamaged

@@ -3,11 +3,10 @@ package shardcache
 import (
 	"bytes"
 	"encoding/binary"
+	"hash/crc32"
 	"os"
 	"path/filepath"
 	"time"
-
-	"parley/internal/storage/checksum"
 )
 
 // minFileAge is how long a source file must have been unchanged before results derived from it are cached. A second
@@ -45,7 +44,7 @@ func (c *Cache) Load(key, name string, buffer []byte) []byte {
 	if err = binary.Read(f, binary.LittleEndian, &sum); err == nil {
 		_, err = entry.ReadFrom(f)
 	}
-	if err != nil || entry.Len() == 0 || sum != checksum.Update(0, entry.Bytes()) {
+	if err != nil || entry.Len() == 0 || sum != crc32.Checksum(entry.Bytes(), castagnoli) {
 		return nil
 	}
 	c.touch(key)
@@ -63,7 +62,7 @@ func (c *Cache) Store(key, name string, entry []byte) {
 		return
 	}
 	err := createAtomically(filepath.Join(c.dir, key, name), func(f *os.File) error {
-		_, err := f.Write(append(binary.LittleEndian.AppendUint32(make([]byte, 0, size), checksum.Update(0, entry)), entry...))
+		_, err := f.Write(append(binary.LittleEndian.AppendUint32(make([]byte, 0, size), crc32.Checksum(entry, castagnoli)), entry...))
 		return err
 	})
 	c.commitReserved(key, size, err)

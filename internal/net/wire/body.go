@@ -2,12 +2,15 @@ package wire
 
 import (
 	"encoding/binary"
+	"hash/crc32"
 	"sync"
 	"sync/atomic"
 
 	"parley/internal/param"
-	"parley/internal/storage/checksum"
 )
+
+// castagnoli is the table of CRC32C, the checksum of frames.
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // firstBytes bounds what is allocated on a peer's declared length alone. The buffer grows as data arrives.
 const firstBytes = 2 << 20
@@ -47,7 +50,7 @@ func (b *Body) Append(data []byte) {
 	}
 	copy((*b.buf)[b.have:end], data)
 	if from := max(b.have, checkedBehind); end > from {
-		b.sum = checksum.Update(b.sum, (*b.buf)[from:end])
+		b.sum = crc32.Update(b.sum, castagnoli, (*b.buf)[from:end])
 	}
 	b.have = end
 }

@@ -2,13 +2,13 @@ package wire
 
 import (
 	"encoding/binary"
+	"hash/crc32"
 	"math"
 
 	"github.com/zeebo/xxh3"
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
-	"parley/internal/storage/checksum"
 )
 
 // The encodings of a key list in a request.
@@ -107,7 +107,7 @@ func (s *Sender) seal() {
 		if i == 0 {
 			part = part[checkedBehind:]
 		}
-		sum = checksum.Update(sum, part)
+		sum = crc32.Update(sum, castagnoli, part)
 	}
 	binary.LittleEndian.PutUint32((*s.segments[0].Data)[4:], sum)
 }

@@ -31,6 +31,4 @@ var (
 	// AVX512 is the level x86-64-v4, which includes all of AVX2.
 	AVX512 = AVX2Floats && AVX2Bits && Requested() == "" &&
 		cpu.X86.HasAVX512F && cpu.X86.HasAVX512BW && cpu.X86.HasAVX512CD && cpu.X86.HasAVX512DQ && cpu.X86.HasAVX512VL
-	// AVX512Carryless adds the multiplication without carries, which checksums use.
-	AVX512Carryless = AVX512 && cpu.X86.HasAVX512VPCLMULQDQ
 )

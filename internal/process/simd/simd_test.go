@@ -12,11 +12,11 @@ import (
 func TestRequestLimitsTheKernels(t *testing.T) {
 	switch Requested() {
 	case "portable":
-		if NEON || AVX2 || AVX2Floats || AVX2Bits || AVX512 || AVX512Carryless {
+		if NEON || AVX2 || AVX2Floats || AVX2Bits || AVX512 {
 			t.Error("vector instructions are in use")
 		}
 	case "avx2":
-		if AVX2 != cpu.X86.HasAVX2 || AVX512 || AVX512Carryless {
+		if AVX2 != cpu.X86.HasAVX2 || AVX512 {
 			t.Errorf("AVX2 is %v, and AVX512 is %v", AVX2, AVX512)
 		}
 	case "":

@@ -34,7 +34,7 @@ var order = [][]string{
 	// The ground: vocabulary, arithmetic, the job file, plans, what drivers stand on.
 	{"internal/net/dial", "internal/net/origin", "internal/process/garbage", "internal/process/kernelfile", "internal/process/panics", "internal/linalg/buffer", "internal/process/clock", "internal/testing/samebits", "internal/job/compat", "internal/storage/claim", "internal/storage/diskspace"},
 	{"internal/usermodel", "internal/process/simd", "internal/process/offheap", "internal/storage/filelock", "internal/storage/scratch"},
-	{"internal/usermodel/message", "internal/param", "internal/numeric/basis", "internal/report/display", "internal/storage/checksum", "internal/parse/decimal", "internal/numeric/radix", "internal/storage/rowstore", "internal/storage/tempdir", "internal/parse/zone", "internal/linalg/parallel", "internal/testing/fieldtest", "internal/testing/fuzztest", "internal/testing/eventqueue"},
+	{"internal/usermodel/message", "internal/param", "internal/numeric/basis", "internal/report/display", "internal/parse/decimal", "internal/numeric/radix", "internal/storage/rowstore", "internal/storage/tempdir", "internal/parse/zone", "internal/linalg/parallel", "internal/testing/fieldtest", "internal/testing/fuzztest", "internal/testing/eventqueue"},
 	{"internal/usermodel/code", "internal/process/gpu", "internal/storage/datafile", "internal/process/memory", "internal/diagnostics/require", "internal/report/chart", "internal/stream/segment", "internal/rows/dictionary", "internal/net/protocol"},
 	{"internal/linalg", "internal/usermodel/modelprocess"},
 	{"internal/rows/table", "internal/linalg/gemm", "internal/linalg/gram"},
