@@ -62,19 +62,18 @@ const paddedBytes = 16
 
 func (c *paddedCell) size() int { return int(c[paddedBytes-1] % paddedBytes) }
 
-// NumberEncoding says how CSVLines writes numbers: as decimal text, or as bits, the 8 bytes of the float64.
+// NumberEncoding says how CSVLines writes numbers: as decimal text, or as bits, the 8 bytes of the float64. Its
+// values are part of cache keys.
 type NumberEncoding int
 
 const (
 	// AsShortestText writes the shortest decimal text that gives the number again.
-	AsShortestText NumberEncoding = iota
-	// asLegacyText writes the text of the legacy hash.
-	asLegacyText
+	AsShortestText NumberEncoding = 0
 	// LongAsBits uses bits only for numbers with more than six decimals, which are ten times slower to format than to
 	// decode.
-	LongAsBits
+	LongAsBits NumberEncoding = 2
 	// AllAsBits uses bits for all numbers.
-	AllAsBits
+	AllAsBits NumberEncoding = 3
 )
 
 func (e NumberEncoding) takesBits(x float64) bool {
@@ -304,8 +303,6 @@ func (w *CSVLines) appendCell(text []byte, c *table.Column, row int) []byte {
 		return csv.AppendCell(text, c.Cell(row), ',', false)
 	case c.Kind == table.Number && w.Numbers.takesBits(c.Numbers[row]):
 		return binary.LittleEndian.AppendUint64(text, math.Float64bits(c.Numbers[row]))
-	case c.Kind == table.Number && w.Numbers == asLegacyText:
-		return table.AppendLegacyNumber(text, c.Numbers[row])
 	}
 	return c.AppendText(text, row)
 }

@@ -4,7 +4,6 @@
 //
 //   - rowhash.go has [Hash], which combines the hashes of rows. Package rowindex feeds it.
 //   - csvlines.go has [CSVLines], which renders typed rows as the csv text that is hashed.
-//   - legacy.go has [Legacy], the older hash that staged data keeps.
 //
 // Each value belongs to one goroutine.
 package rowhash

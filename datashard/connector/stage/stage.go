@@ -17,8 +17,6 @@ import (
 
 	"parley/datashard/connector/store"
 	"parley/datashard/format/columnar"
-	"parley/datashard/rowhash"
-	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/process/clock"
 	"parley/internal/process/panics"
@@ -38,9 +36,6 @@ type Manifest struct {
 	Version string   `json:"version,omitempty"`
 	Schema  []Column `json:"schema"`
 	Rows    int64    `json:"rows"`
-	// SHA256 is the hash of the rows in their order, as docs/formats/data.md has it for staged data. It does not
-	// depend on the number of parts.
-	SHA256 string `json:"sha256"`
 }
 
 // Source says what was read, without any password.
@@ -153,11 +148,8 @@ func (f *OutputDir) Create(part int) (*os.File, error) {
 	return os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, f.mode)
 }
 
-// End adds the hash of the rows to the manifest, writes it, and puts the directory into its place.
-func (f *OutputDir) End(ctx context.Context, m *Manifest) (err error) {
-	if m.SHA256, err = f.hash(ctx, m.Rows); err != nil {
-		return err
-	}
+// End writes the manifest, and puts the directory into its place.
+func (f *OutputDir) End(ctx context.Context, m *Manifest) error {
 	text, err := json.MarshalIndent(m, "", "  ")
 	if err != nil {
 		return err
@@ -172,19 +164,6 @@ func (f *OutputDir) End(ctx context.Context, m *Manifest) (err error) {
 		return os.Rename(f.Temporary, f.to)
 	}
 	return f.replace()
-}
-
-// hash returns the hash of the rows, "" if there are none.
-func (f *OutputDir) hash(ctx context.Context, rows int64) (string, error) {
-	if rows == 0 {
-		return "", nil
-	}
-	entries, err := os.ReadDir(f.Temporary) // sorted
-	if err != nil {
-		return "", err
-	}
-	parts := buffer.Map(entries, func(e os.DirEntry) string { return filepath.Join(f.Temporary, e.Name()) })
-	return rowhash.Legacy(ctx, parts)
 }
 
 // replace moves the finished directory to its destination, replacing what is there. If that fails, the old directory is

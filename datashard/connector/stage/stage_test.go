@@ -49,24 +49,37 @@ func (c *counted) Read(_ context.Context, part int, each func(*table.Batch) erro
 	return b.Flush()
 }
 
-func TestHashDoesNotDependOnParts(t *testing.T) {
-	hash := ""
+func TestManifest(t *testing.T) {
 	for _, parts := range []int{1, 3, 40} {
 		to := filepath.Join(t.TempDir(), "rows")
-		m, err := write(t.Context(), &counted{rows: 20_000, parts: parts}, store.Request{URL: "count://ann:secret@host/all?password=secret"}, to, false, nil)
+		_, err := write(t.Context(), &counted{rows: 20_000, parts: parts}, store.Request{URL: "count://ann:secret@host/all?password=secret"}, to, false, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if hash == "" {
-			hash = m.SHA256
-		}
 		read, err := ReadManifest(to)
-		if err != nil || read.SHA256 != hash || read.Rows != 20_000 || read.Source.Path != "count://host/all" || *read.Snapshot != "now" || len(read.Schema) != 2 {
+		if err != nil || read.Rows != 20_000 || read.Source.Path != "count://host/all" || *read.Snapshot != "now" || len(read.Schema) != 2 {
 			t.Errorf("%d parts: %v %+v", parts, err, read)
 		}
 		if files, _ := filepath.Glob(filepath.Join(to, "part-*.parquet")); len(files) != parts {
 			t.Errorf("%d files, want %d", len(files), parts)
 		}
+	}
+}
+
+// TestFindsRowsWithHash: the manifests of releases up to 0.7.0 have a further field.
+func TestFindsRowsWithHash(t *testing.T) {
+	dir := t.TempDir()
+	folder := filepath.Join(dir, "0123456789ab-ABCDEFGH")
+	if err := os.Mkdir(folder, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	manifest := `{"source": {"path": "postgres://host/db", "table": "t"}, "snapshot": null, "version": "7",
+		"schema": [{"name": "n", "type": "int64"}], "rows": 10, "sha256": "` + strings.Repeat("5e", 32) + `"}`
+	if err := os.WriteFile(filepath.Join(folder, ManifestFile), []byte(manifest), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if found, m := find(dir, "0123456789ab", "7"); found != folder || m.Rows != 10 {
+		t.Errorf("found %q with %+v", found, m)
 	}
 }
 
