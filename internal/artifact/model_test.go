@@ -129,28 +129,6 @@ func TestSaveReplacesOnlyWithForce(t *testing.T) {
 	}
 }
 
-func TestExchangeByRenames(t *testing.T) {
-	dir := t.TempDir()
-	a, b := filepath.Join(dir, "a"), filepath.Join(dir, "b")
-	for _, path := range []string{a, b} {
-		if err := os.WriteFile(path, []byte(filepath.Base(path)), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := exchangeByRenames(a, b); err != nil {
-		t.Fatal(err)
-	}
-	if diff := cmp.Diff(map[string]string{"a": "b", "b": "a"}, tree(t, dir)); diff != "" {
-		t.Error(diff)
-	}
-	if err := exchangeByRenames(filepath.Join(dir, "none"), b); err == nil {
-		t.Error("a name that does not exist was exchanged")
-	}
-	if diff := cmp.Diff(map[string]string{"a": "b", "b": "a"}, tree(t, dir)); diff != "" {
-		t.Errorf("a failed exchange changed something:\n%s", diff)
-	}
-}
-
 func TestFailedSaveLeavesNothing(t *testing.T) {
 	failed := errors.New("server died")
 	for name, test := range map[string]struct {

@@ -17,6 +17,7 @@ import (
 	"parley/internal/job/kind"
 	"parley/internal/param"
 	"parley/internal/process/panics"
+	"parley/internal/storage/dirswap"
 	"parley/internal/storage/diskspace"
 )
 
@@ -122,8 +123,8 @@ func writeAtomically(output string, force bool, write func(dir string) error) er
 	if err == nil {
 		err = install(temp, filepath.Join(output, ModelDir), force)
 	}
-	os.RemoveAll(temp) // it now holds the replaced model, or the incomplete new one
 	if err != nil {
+		os.RemoveAll(temp)
 		undo()
 		return err
 	}
@@ -284,35 +285,12 @@ func syncAll(dir string, names []string) error {
 	return errors.Join(diskspace.Sync(dir), group.Wait())
 }
 
-// install renames the directory temp to final. If a finished model is already there and force is set, the two are
-// swapped, so that temp then holds the old model.
+// install renames the directory temp to final. A finished model that is already there is replaced only with force.
 func install(temp, final string, force bool) error {
 	if err := checkDestination(final, force); err != nil {
 		return err
 	}
-	_, err := os.Lstat(final)
-	if err == nil {
-		err = exchange(temp, final)
-	} else {
-		err = os.Rename(temp, final)
-	}
-	if err != nil {
-		return err
-	}
-	return diskspace.Sync(filepath.Dir(final))
-}
-
-// exchangeByRenames swaps two directories on systems that cannot do so atomically. For a moment there is no model, but
-// never half of one.
-func exchangeByRenames(temp, final string) error {
-	aside := filepath.Join(filepath.Dir(temp), tempPrefix+rand.Text()+tempSuffix)
-	if err := os.Rename(final, aside); err != nil {
-		return err
-	}
-	if err := os.Rename(temp, final); err != nil {
-		return errors.Join(err, os.Rename(aside, final))
-	}
-	return os.Rename(aside, temp)
+	return dirswap.Replace(temp, final, filepath.Join(filepath.Dir(temp), tempPrefix+rand.Text()+tempSuffix))
 }
 
 // marshal returns v as indented JSON that ends with a newline.

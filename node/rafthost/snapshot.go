@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"parley/internal/param"
+	"parley/internal/storage/dirswap"
 	"parley/internal/storage/diskspace"
 	"parley/node/raftgroup"
 	parleyv1 "parley/proto/parley/v1"
@@ -74,7 +75,7 @@ func (h *Host) installSnapshot(next string) error {
 	if err := syncFiles(next); err != nil {
 		return err
 	}
-	if err := replaceDir(next, dir); err != nil {
+	if err := dirswap.Replace(next, dir, dir+oldSuffix); err != nil {
 		return err
 	}
 	h.jobEnded.Store(true)
@@ -86,19 +87,7 @@ func (h *Host) installSnapshot(next string) error {
 	return nil
 }
 
-// replaceDir puts a directory of jobs in the place of another, which recoverJobs brings back if the process ends in between.
-func replaceDir(next, dir string) error {
-	old := dir + oldSuffix
-	if err := os.RemoveAll(old); err != nil {
-		return err
-	}
-	if err := os.Rename(dir, old); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return err
-	}
-	return errors.Join(os.Rename(next, dir), os.RemoveAll(old))
-}
-
-// recoverJobs brings back the directory of jobs that was about to be replaced.
+// recoverJobs brings back the directory of jobs if the process has died in the middle of dirswap.Replace.
 func recoverJobs(dir string) error {
 	if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
 		return err

@@ -41,7 +41,7 @@ func TestInstallSnapshot(t *testing.T) {
 	}
 }
 
-// TestRecoverJobs: the process has died between the two renames of replaceDir.
+// TestRecoverJobs: the process has died between the two renames of dirswap.Replace.
 func TestRecoverJobs(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "jobs")
 	receive(t, dir+oldSuffix, "old")

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"parley/datashard/connector/store"
@@ -22,6 +23,7 @@ import (
 	"parley/internal/process/panics"
 	"parley/internal/rows/table"
 	"parley/internal/storage/checkpoint"
+	"parley/internal/storage/dirswap"
 )
 
 // ManifestFile is the name of the manifest in a directory.
@@ -161,22 +163,10 @@ func (f *OutputDir) End(ctx context.Context, m *Manifest) error {
 		return f.send(ctx)
 	}
 	if !f.force {
+		_ = syscall.Rmdir(f.to) // NewOutputDir accepts an empty directory, but os.Rename does not
 		return os.Rename(f.Temporary, f.to)
 	}
-	return f.replace()
-}
-
-// replace moves the finished directory to its destination, replacing what is there. If that fails, the old directory is
-// restored.
-func (f *OutputDir) replace() error {
-	old := strings.TrimSuffix(f.Temporary, unfinished) + "-old" + unfinished
-	if err := os.Rename(f.to, old); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if err := os.Rename(f.Temporary, f.to); err != nil {
-		return errors.Join(err, os.Rename(old, f.to))
-	}
-	return os.RemoveAll(old)
+	return dirswap.Replace(f.Temporary, f.to, strings.TrimSuffix(f.Temporary, unfinished)+"-old"+unfinished)
 }
 
 // Drop removes the temporary directory, unless End has moved it into place, and releases its lock.

@@ -66,6 +66,16 @@ func TestManifest(t *testing.T) {
 	}
 }
 
+func TestEmptyDirectoryNeedsNoForce(t *testing.T) {
+	to := t.TempDir()
+	if _, err := write(t.Context(), &counted{rows: 10, parts: 1}, store.Request{}, to, false, nil); err != nil {
+		t.Fatal(err)
+	}
+	if m, err := ReadManifest(to); err != nil || m.Rows != 10 {
+		t.Errorf("%v: %+v", err, m)
+	}
+}
+
 // TestFindsRowsWithHash: the manifests of releases up to 0.7.0 have a further field.
 func TestFindsRowsWithHash(t *testing.T) {
 	dir := t.TempDir()

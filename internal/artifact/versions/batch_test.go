@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/renameio/v2"
+
 	"parley/internal/artifact"
 	"parley/internal/param"
 	"parley/internal/process/panics"
@@ -98,6 +100,7 @@ func TestSettleRemovesLeftovers(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	panics.Must(renameio.TempFile(p.path(), artifact.QuarantineFile)).Close() // as a killed copyLog leaves it
 	panics.Must(p.open().Settle(t.Context()))
 	if difference := differ(p.files(), before); difference != "" {
 		t.Error(difference)

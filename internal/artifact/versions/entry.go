@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"github.com/google/renameio/v2"
+
 	"parley/internal/artifact"
 	"parley/internal/param"
 )
@@ -74,19 +76,18 @@ func (e Entry) copyTo(dir string) (Entry, error) {
 // has the user's rows.
 func copyLog(dir, file string) error {
 	name := filepath.Base(file)
-	temp, err := os.CreateTemp(dir, "."+name+".*.tmp")
+	temp, err := renameio.TempFile(dir, filepath.Join(dir, name))
 	if err != nil {
 		return err
 	}
-	defer os.Remove(temp.Name()) // fails once it has been renamed
+	defer temp.Cleanup()
 	if name != artifact.QuarantineFile {
-		err = shareAs(temp, file)
+		err = shareAs(temp.File, file)
 	}
-	err = errors.Join(err, copyFile(temp, file), temp.Sync(), temp.Close())
-	if err != nil {
+	if err := errors.Join(err, copyFile(temp, file)); err != nil {
 		return err
 	}
-	return os.Rename(temp.Name(), filepath.Join(dir, name))
+	return temp.CloseAtomicallyReplace()
 }
 
 // shareAs gives a copy the permissions of its original.

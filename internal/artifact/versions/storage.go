@@ -14,6 +14,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"parley/internal/artifact"
@@ -251,6 +252,9 @@ func (o *Output) remove(ctx context.Context, dir string) error {
 	return nil
 }
 
+// tempSuffix matches what the store and renameio append to the name of a file while they write it.
+var tempSuffix = regexp.MustCompile(`^(\..*\.tmp|[0-9]{12,})$`)
+
 // removeLeftovers removes the temporary files that killed commands have left in a local output. It ignores errors, since
 // they only take room.
 func (o *Output) removeLeftovers() {
@@ -266,7 +270,8 @@ func (o *Output) removeLeftovers() {
 		entries, _ := os.ReadDir(dir)
 		for _, e := range entries {
 			for _, name := range append([]string{artifact.ReportFile}, logFiles...) {
-				if strings.HasPrefix(e.Name(), "."+name+".") && strings.HasSuffix(e.Name(), ".tmp") { // as the store names them
+				suffix, found := strings.CutPrefix(e.Name(), "."+name)
+				if found && tempSuffix.MatchString(suffix) {
 					os.Remove(filepath.Join(dir, e.Name()))
 				}
 			}

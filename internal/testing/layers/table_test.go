@@ -33,7 +33,7 @@ var order = [][]string{
 
 	// The ground: vocabulary, arithmetic, the job file, plans, what drivers stand on.
 	{"internal/net/dial", "internal/net/origin", "internal/process/garbage", "internal/process/kernelfile", "internal/process/panics", "internal/linalg/buffer", "internal/process/clock", "internal/testing/samebits", "internal/job/compat", "internal/storage/claim", "internal/storage/diskspace"},
-	{"internal/usermodel", "internal/process/simd", "internal/process/offheap", "internal/storage/filelock", "internal/storage/scratch"},
+	{"internal/usermodel", "internal/process/simd", "internal/process/offheap", "internal/storage/dirswap", "internal/storage/filelock", "internal/storage/scratch"},
 	{"internal/usermodel/message", "internal/param", "internal/numeric/basis", "internal/report/display", "internal/parse/decimal", "internal/numeric/radix", "internal/storage/rowstore", "internal/storage/tempdir", "internal/parse/zone", "internal/linalg/parallel", "internal/testing/fieldtest", "internal/testing/fuzztest", "internal/testing/eventqueue"},
 	{"internal/usermodel/code", "internal/process/gpu", "internal/storage/datafile", "internal/process/memory", "internal/diagnostics/require", "internal/report/chart", "internal/stream/segment", "internal/rows/dictionary", "internal/net/protocol"},
 	{"internal/linalg", "internal/usermodel/modelprocess"},
@@ -209,7 +209,7 @@ var dependencies = []dependency{
 	{"go.yaml.in/yaml", below("internal/job", "cmd/parley"), "the job file with line numbers"},
 	{"github.com/invopop/jsonschema", below("internal/job"), "the schema of the job file from its types"},
 	{"github.com/klauspost/compress", below("datashard", "runner", "internal/net/rpc", "internal/storage/checkpoint", "internal/storage/source"), "zstd, and a faster gzip"},
-	{"github.com/google/renameio", below("node/access", "runner", "internal/artifact", "internal/storage/checkpoint", "coordinator/coordserver", "node/launch", "cmd/parley"), "files that are replaced in one step"},
+	{"github.com/google/renameio", below("node/access", "runner", "internal/artifact", "internal/storage/checkpoint", "coordinator/coordserver", "node/launch", "serve", "cmd/parley"), "files that are replaced in one step"},
 	{"github.com/zeebo/xxh3", below("datashard", "predict/corpus", "internal/net/wire", "internal/feature/datastats", "node/agent", "node/upload", "node/launch"), "hashes rows, key lists, orders and uploads at memory speed"},
 	{"golang.org/x/text", below("internal/text", "internal/feature", "internal/feature/datastats", "datashard", "cmd/parley"), "Unicode normalization, Windows-1252 and display widths"},
 	{"github.com/blevesearch/snowballstem", below("internal/text"), "stemmers"},
@@ -237,7 +237,7 @@ var dependencies = []dependency{
 	{"github.com/prometheus/client_model", below("node"), "the messages in which members send their metrics"},
 	{"golang.org/x/time", below("serve"), "the limit on requests a second"},
 	{"golang.org/x/sync", not(but(below("proto", "internal"), below("internal/process/panics"))), "groups of goroutines that end together"},
-	{"golang.org/x/sys", below("node", "internal/storage/rowstore", "internal/storage/scratch", "internal/artifact", "internal/process/simd", "internal/net/rpc", "internal/usermodel/modelprocess"), "renames that exchange, early writeback, passing open files, TCP options, and what the processor can do"},
+	{"golang.org/x/sys", below("node", "internal/storage/dirswap", "internal/storage/rowstore", "internal/storage/scratch", "internal/artifact", "internal/process/simd", "internal/net/rpc", "internal/usermodel/modelprocess"), "renames that exchange, early writeback, passing open files, TCP options, and what the processor can do"},
 }
 
 // testDependencies may be imported by tests of any package, beside what the
