@@ -12,6 +12,7 @@ require (
 	github.com/aws/aws-sdk-go-v2/feature/ec2/imds v1.20.23
 	github.com/aws/smithy-go v1.35.0
 	github.com/blevesearch/snowballstem v0.9.0
+	github.com/cenkalti/backoff/v7 v7.1.5
 	github.com/chewxy/hm v1.0.0
 	github.com/cockroachdb/datadriven v1.0.3
 	github.com/colinmarc/hdfs/v2 v2.14.0

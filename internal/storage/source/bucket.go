@@ -152,17 +152,20 @@ func (r *Remote) matching(ctx context.Context, s listableStore, at location,
 // keys of the subdirectories, with their /.
 func (r *Remote) list(ctx context.Context, s listableStore, at location, prefix string, deep bool, wanted func(key string) bool) ([]Object, error) {
 	var objects []Object
-	next, seen, a := s.pages(at, prefix, deep), 0, r.attempts(at.name)
+	next := r.retryPages(at, s.pages(at, prefix, deep))
+	seen := 0
 	for more := true; more; {
 		var found []listEntry
 		var err error
 		found, more, err = next(ctx)
+		if err != nil {
+			return nil, err
+		}
 		for _, e := range found {
 			seen++
 			if seen > maxListed {
 				return nil, param.Errorf(param.Invalid, "%s: there are more than %d objects to list: give a longer prefix", at.name, maxListed)
 			}
-			a.progress()
 			if directory, _, isBelow := strings.Cut(strings.TrimPrefix(e.key, prefix), "/"); isBelow && !deep {
 				wanted(prefix + directory + "/")
 				continue
@@ -177,13 +180,28 @@ func (r *Remote) list(ctx context.Context, s listableStore, at location, prefix 
 			}
 			objects = append(objects, Object{Name: here.name, Size: e.size, Tag: e.tag, Modified: e.modified, Sequential: packed, Packed: packed, address: here.name})
 		}
-		if err != nil {
-			if err := a.waitToRetry(ctx, err); err != nil {
-				return nil, err
-			}
-			more = true
-		}
 	}
 	sortByName(objects)
 	return objects, nil
+}
+
+// retryPages returns a pager whose errors are final. Objects that come with an error count as progress.
+func (r *Remote) retryPages(at location, next listPager) listPager {
+	var failure error // came with the latest objects, and is dealt with at the next call
+	return func(ctx context.Context) (found []listEntry, more bool, err error) {
+		err = r.retry(ctx, at.name, func() (err error) {
+			if failure != nil {
+				err, failure = failure, nil
+				return err
+			}
+			found, more, err = next(ctx)
+			if err != nil && len(found) > 0 {
+				failure = afterProgress(err)
+				more = true
+				return nil
+			}
+			return err
+		})
+		return found, more, err
+	}
 }

@@ -113,11 +113,10 @@ type rangeReader struct {
 	body     io.ReadCloser
 	whole    bool  // the body is the whole object
 	failure  error // of the body, to be dealt with at the next read
-	attempts retryState
 }
 
 func (f *File) section(ctx context.Context, pos, end int64) *rangeReader {
-	return &rangeReader{File: f, ctx: ctx, pos: pos, end: end, attempts: f.remote.attempts(f.at.name)}
+	return &rangeReader{File: f, ctx: ctx, pos: pos, end: end}
 }
 
 // Read implements [io.Reader]. It gives [io.EOF] when all bytes were read, never
@@ -129,24 +128,32 @@ func (s *rangeReader) Read(p []byte) (int, error) {
 		}
 		return 0, io.EOF
 	}
-	for len(p) > 0 {
+	p = p[:min(int64(len(p)), s.end-s.pos)]
+	n := 0
+	for n == 0 && len(p) > 0 {
 		if s.ctx.Err() != nil {
 			return 0, context.Cause(s.ctx)
 		}
-		n, err := s.try(p[:min(int64(len(p)), s.end-s.pos)])
-		if n > 0 {
-			s.failure = err
-			return n, nil
-		}
-		if err == nil {
-			continue
-		}
-		s.drop()
-		if err := s.attempts.waitToRetry(s.ctx, err); err != nil {
+		err := s.remote.retry(s.ctx, s.at.name, func() (err error) {
+			begun := s.body != nil
+			n, err = s.try(p)
+			if n > 0 {
+				s.failure = err
+				return nil
+			}
+			if err != nil {
+				s.drop()
+			}
+			if begun {
+				return afterProgress(err)
+			}
+			return err
+		})
+		if err != nil {
 			return 0, s.whyChanged(err)
 		}
 	}
-	return 0, nil
+	return n, nil
 }
 
 // try reads once from the body, which it requests if necessary.
@@ -161,10 +168,7 @@ func (s *rangeReader) try(p []byte) (int, error) {
 		}
 	}
 	n, err := s.body.Read(p)
-	if n > 0 {
-		s.pos += int64(n)
-		s.attempts.progress()
-	}
+	s.pos += int64(n)
 	switch {
 	case errors.Is(err, io.EOF) && s.pos < s.end:
 		err = &transientError{err: io.ErrUnexpectedEOF}

@@ -5,13 +5,13 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"math/rand/v2"
 	"net/http"
 	"strconv"
 	"time"
 
+	"github.com/cenkalti/backoff/v7"
+
 	"parley/internal/param"
-	"parley/internal/process/clock"
 )
 
 // transientError is an error after which a request can be retried.
@@ -20,10 +20,19 @@ type transientError struct {
 	after time.Duration // from Retry-After, or 0
 	now   bool          // retry without backoff; if that fails, return err as it is
 	busy  bool          // the store is throttling or temporarily unavailable
+	late  bool          // the request had transferred data, so this does not count against Options.Tries
 }
 
 func (p *transientError) Error() string { return p.err.Error() }
 func (p *transientError) Unwrap() error { return p.err }
+
+// afterProgress marks the error of a request that had transferred data, if it is transient.
+func afterProgress(err error) error {
+	if failure, ok := errors.AsType[*transientError](err); ok {
+		failure.late = true
+	}
+	return err
+}
 
 // classifyConnError marks connection errors as transient, except for permanent ones: invalid
 // certificates, and redirects that are not followed.
@@ -70,88 +79,82 @@ func retryAfter(value string) time.Duration {
 	return 0
 }
 
-// retryState counts the attempts of one operation, and computes the backoff.
-type retryState struct {
-	*Remote
-	name   string
-	failed int       // in a row, without progress
-	broken int       // failures since the last busy response
-	busy   time.Time // time of the first busy response since the last progress
-}
-
-func (r *Remote) attempts(name string) retryState { return retryState{Remote: r, name: name} }
-
-// progress resets the counts when an attempt has transferred data. A later failure of that attempt is not counted.
-func (a *retryState) progress() { a.failed, a.broken, a.busy = -1, -1, time.Time{} }
-
-// waitToRetry waits before the next attempt, or returns the error with which the
-// operation fails.
-func (a *retryState) waitToRetry(ctx context.Context, err error) error {
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
-	var p *transientError
-	if !errors.As(err, &p) {
-		return err
-	}
-	if err := a.count(p); err != nil || p.now {
-		return err
-	}
-	pause := a.pause(p.after)
-	a.options.Logger.Info("remote read or write failed, trying again", "object", a.name, "cause", p.err.Error(), "failed", a.failed, "pause", pause)
-	if p.busy {
-		a.options.Waits(a.name+": "+p.err.Error(), pause)
-	}
-	if !clock.Sleep(ctx, pause) {
-		return context.Cause(ctx)
-	}
-	return nil
-}
-
-// count counts a failure, and returns an error if it is one too many.
-func (a *retryState) count(p *transientError) error {
-	a.failed++
-	if p.busy {
-		a.broken = 0
-		if a.busy.IsZero() {
-			a.busy = time.Now()
-		}
-		if waited := time.Since(a.busy); waited >= a.options.Patience {
-			return param.Errorf(param.Retryable, "%s: gave up after %v: %w: try again later", a.name, waited.Round(time.Second), p.err)
-		}
-		return nil
-	}
-	a.broken++
-	if a.broken < a.options.Tries {
-		return nil
-	}
-	if p.now {
-		return p.err
-	}
-	return param.Errorf(param.Retryable, "%s: gave up after %d attempts: %w: check that the server is up and reachable, then try again", a.name, a.broken, p.err)
-}
-
-// pause returns how long to wait, at least as long as the server asks for but never
-// longer than the timeout.
-func (a *retryState) pause(asked time.Duration) time.Duration {
-	d := a.options.Backoff
-	for range a.failed - 1 {
-		d = min(2*d, a.options.Timeout)
-	}
-	d -= rand.N(d/2 + 1)
-	return min(max(d, asked), a.options.Timeout)
-}
-
-// retry repeats an idempotent operation until it succeeds or fails permanently.
+// retry repeats an idempotent operation until it succeeds, or fails with an error that is no transientError. An operation
+// that transfers data in steps calls it for each step, so that only failures without progress count.
 func (r *Remote) retry(ctx context.Context, name string, do func() error) error {
-	a := r.attempts(name)
-	for {
-		err := do()
-		if err == nil {
-			return nil
+	policy := newRetryPolicy(&r.options, name)
+	attempt := func() (struct{}, error) { return struct{}{}, policy.count(do()) }
+	_, err := backoff.Retry(ctx, attempt, backoff.WithBackOff(policy), backoff.WithNotify(policy.report), backoff.WithMaxElapsedTime(0))
+	if err != nil && ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return backoff.LastError(err)
+}
+
+// retryPolicy is the backoff.BackOff of one operation. It has two limits: Options.Patience for a store that is busy, and
+// Options.Tries for all other failures.
+type retryPolicy struct {
+	backoff.ExponentialBackOff
+	options   *Options
+	name      string
+	last      *transientError // the latest failure
+	failures  int             // since the last busy response
+	busySince time.Time       // the time of the first busy response
+}
+
+func newRetryPolicy(o *Options, name string) *retryPolicy {
+	// Three quarters of a pause, give or take a third, is between half of it and all of it.
+	return &retryPolicy{options: o, name: name, ExponentialBackOff: backoff.ExponentialBackOff{
+		InitialInterval:     o.Backoff - o.Backoff/4,
+		MaxInterval:         o.Timeout - o.Timeout/4,
+		RandomizationFactor: 1.0 / 3,
+		Multiplier:          2,
+	}}
+}
+
+// count takes the result of an attempt, and marks an error as permanent unless another attempt should follow.
+func (p *retryPolicy) count(err error) error {
+	failure, transient := errors.AsType[*transientError](err)
+	if !transient {
+		return backoff.Permanent(err)
+	}
+	p.last = failure
+	if failure.busy {
+		p.failures = 0
+		p.busySince = cmp.Or(p.busySince, time.Now())
+		if waited := time.Since(p.busySince); waited >= p.options.Patience {
+			return backoff.Permanent(param.Errorf(param.Retryable, "%s: gave up after %v: %w: try again later", p.name, waited.Round(time.Second), failure.err))
 		}
-		if err := a.waitToRetry(ctx, err); err != nil {
-			return err
-		}
+		return err
+	}
+	if !failure.late {
+		p.failures++
+	}
+	switch {
+	case p.failures < p.options.Tries:
+		return err
+	case failure.now:
+		return backoff.Permanent(failure.err)
+	}
+	return backoff.Permanent(param.Errorf(param.Retryable, "%s: gave up after %d attempts: %w: check that the server is up and reachable, then try again", p.name, p.failures, failure.err))
+}
+
+// NextBackOff implements [backoff.BackOff]. A pause is at least as long as the server asks for, but never longer than the
+// timeout.
+func (p *retryPolicy) NextBackOff() time.Duration {
+	if p.last.now {
+		return 0
+	}
+	return min(max(p.ExponentialBackOff.NextBackOff(), p.last.after), p.options.Timeout)
+}
+
+// report logs a pause, and tells Options.Waits about one for a busy store.
+func (p *retryPolicy) report(_ error, pause time.Duration) {
+	if p.last.now {
+		return
+	}
+	p.options.Logger.Info("remote read or write failed, trying again", "object", p.name, "cause", p.last.Error(), "pause", pause)
+	if p.last.busy {
+		p.options.Waits(p.name+": "+p.last.Error(), pause)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -108,29 +109,40 @@ func TestWatchBoundsAnswers(t *testing.T) {
 	resp.Body.Close()
 }
 
+// retryAll retries an operation that fails with each of some errors, and then succeeds. It returns the pauses.
+func retryAll(t *testing.T, r *Remote, failures ...error) (pauses []time.Duration, err error) {
+	var last time.Time
+	err = r.retry(t.Context(), "s3://bucket/key", func() error {
+		if !last.IsZero() {
+			pauses = append(pauses, time.Since(last))
+		}
+		last = time.Now()
+		if len(pauses) == len(failures) {
+			return nil
+		}
+		return failures[len(pauses)]
+	})
+	return pauses, err
+}
+
 func TestPauses(t *testing.T) {
 	r := New(Options{Tries: 9, Backoff: time.Second, Timeout: 20 * time.Second})
 	synctest.Test(t, func(t *testing.T) {
-		a := r.attempts("name")
+		pauses, err := retryAll(t, r, slices.Repeat([]error{&transientError{err: errStalled}}, 9)...)
+		if param.KindOf(err) != param.Retryable || len(pauses) != 8 {
+			t.Fatalf("%v after the pauses %v", err, pauses)
+		}
 		for i, want := range []time.Duration{1, 2, 4, 8, 16, 20, 20, 20} {
-			start := time.Now()
-			if err := a.waitToRetry(t.Context(), &transientError{err: errStalled}); err != nil {
-				t.Fatal(err)
-			}
-			if took := time.Since(start); took < want*time.Second/2 || took > want*time.Second {
-				t.Errorf("pause %d takes %v", i, took)
+			if pauses[i] < want*time.Second/2 || pauses[i] > want*time.Second {
+				t.Errorf("pause %d takes %v", i, pauses[i])
 			}
 		}
-		if err := a.waitToRetry(t.Context(), &transientError{err: errStalled}); param.KindOf(err) != param.Retryable {
-			t.Error(err)
-		}
-		a.progress()
-		start := time.Now()
-		if err := a.waitToRetry(t.Context(), &transientError{err: errStalled, after: 7 * time.Second}); err != nil || time.Since(start) != 7*time.Second {
-			t.Error(err, time.Since(start))
-		}
-		if err := a.waitToRetry(t.Context(), &transientError{err: errStalled, after: time.Hour}); err != nil || time.Since(start) != 27*time.Second {
-			t.Error(err, time.Since(start))
+		pauses, err = retryAll(t, r,
+			&transientError{err: errStalled, after: 7 * time.Second},
+			&transientError{err: errStalled, after: time.Hour},
+			&transientError{err: errStalled, now: true})
+		if err != nil || !slices.Equal(pauses, []time.Duration{7 * time.Second, 20 * time.Second, 0}) {
+			t.Errorf("%v after the pauses %v", err, pauses)
 		}
 	})
 }
@@ -140,34 +152,37 @@ func TestPauses(t *testing.T) {
 func TestBusyStores(t *testing.T) {
 	var told []string
 	r := New(Options{Waits: func(why string, pause time.Duration) { told = append(told, why) }})
-	busy := &transientError{busy: true, err: errors.New("the server returned 503 (SlowDown)")}
+	busy := []error{&transientError{busy: true, err: errors.New("the server returned 503 (SlowDown)")}}
+	stalls := slices.Repeat([]error{&transientError{err: errStalled}}, 4)
 	synctest.Test(t, func(t *testing.T) {
-		a, start := r.attempts("s3://bucket/key"), time.Now()
-		for range 4 {
-			if err := a.waitToRetry(t.Context(), &transientError{err: errStalled}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		var err error
-		for err == nil {
-			err = a.waitToRetry(t.Context(), busy)
-		}
+		start := time.Now()
+		_, err := retryAll(t, r, slices.Concat(stalls, slices.Repeat(busy, 100))...)
 		if took := time.Since(start); took < 5*time.Minute || took > 6*time.Minute || param.KindOf(err) != param.Retryable || !strings.Contains(err.Error(), "s3://bucket/key: gave up after 5m") {
 			t.Errorf("%v after %v", err, took)
 		}
 		if len(told) < 10 || told[0] != "s3://bucket/key: the server returned 503 (SlowDown)" {
 			t.Errorf("%q", told)
 		}
-		a = r.attempts("s3://bucket/key")
-		for _, p := range []*transientError{{err: errStalled}, busy, {err: errStalled}, {err: errStalled}, {err: errStalled}, {err: errStalled}} {
-			if err := a.waitToRetry(t.Context(), p); err != nil {
-				t.Fatal(err)
-			}
+		if _, err := retryAll(t, r, slices.Concat(stalls, busy, stalls)...); err != nil {
+			t.Error(err)
 		}
-		if err := a.waitToRetry(t.Context(), &transientError{err: errStalled}); err == nil {
+		if _, err := retryAll(t, r, slices.Concat(busy, stalls, stalls[:1])...); err == nil {
 			t.Error("a store that does not answer gets more than 5 attempts")
 		}
 	})
+}
+
+// TestListingWithProgressGoesOn: a listing that breaks off after each object is resumed more often than Tries allows.
+func TestListingWithProgressGoesOn(t *testing.T) {
+	r := New(Options{Backoff: time.Microsecond})
+	next := r.retryPages(location{}, func(context.Context) ([]listEntry, bool, error) {
+		return []listEntry{{key: "key"}}, false, &transientError{err: errStalled}
+	})
+	for range 20 {
+		if found, more, err := next(t.Context()); len(found) != 1 || !more || err != nil {
+			t.Fatal(found, more, err)
+		}
+	}
 }
 
 func TestRetryAfter(t *testing.T) {

@@ -222,6 +222,7 @@ var dependencies = []dependency{
 	{"github.com/parquet-go/parquet-go", below("datashard/format/columnar"), "Parquet files"},
 	{"github.com/jackc/pgx/v5", below("datashard/connector/store/postgres"), "the protocol of PostgreSQL"},
 	{"go.mongodb.org/mongo-driver/v2", below("datashard/connector/store/mongodb"), "the protocol of MongoDB"},
+	{"github.com/cenkalti/backoff/v7", drivers, "retries with exponential backoff"},
 	{"github.com/minio/minio-go/v7", below("internal/storage/source"), "objects in S3"},
 	{"github.com/twmb/franz-go", below("datashard/connector/stream"), "the protocol of Kafka"},
 	{"github.com/aws/aws-sdk-go-v2", below("datashard/connector/stream", "internal/storage/source"), "Kinesis, and the credential chain of AWS"},
