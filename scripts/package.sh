@@ -79,7 +79,7 @@ go build -o "$work/parley" ./cmd/parley
 
 # What is the same for all targets.
 mkdir -p "$work/common/man" "$work/common/completions"
-"$work/parley" man "$work/common/man"
+go run -tags manpages ./cmd/parley "$work/common/man"
 gzip -9n "$work/common/man"/*
 "$work/parley" completion bash >"$work/common/completions/parley.bash"
 "$work/parley" completion zsh >"$work/common/completions/_parley"

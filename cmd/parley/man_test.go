@@ -6,39 +6,41 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/spf13/pflag"
+
+	"parley/cmd/parley/manpage"
 )
 
-var manRequest = regexp.MustCompile(`^\.(nh|TH|SH|PP|TP|RS|RE|EX|EE)\b`)
+// roffMarkup matches the requests and font changes of a man page. A line of text that began with a period would be lost,
+// since a formatter takes it for a request too.
+var roffMarkup = regexp.MustCompile(`(?m)^[.'].*$|\\f[BIPR]|\\&`)
 
-// TestManPages: every command has a page with its flags, and no line of a help is taken for
-// a request of man(7), which would drop it.
+// TestManPages: every command has a page, and Markdown has changed no word of its help.
 func TestManPages(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	if err := run(t.Context(), []string{"man", dir}); err != nil {
+	if err := manpage.Write(rootCommand(), dir); err != nil {
 		t.Fatal(err)
 	}
-	for _, c := range commandsOf(t) {
-		page := readFile(t, filepath.Join(dir, manName(c)+".1"))
-		for line := range strings.Lines(page) {
-			if (line[0] == '.' || line[0] == '\'') && !manRequest.MatchString(line) {
-				t.Errorf("%s: %q is not a request", c.CommandPath(), line)
+	words := func(text string) string { return strings.Join(strings.Fields(text), " ") }
+	commands := userCommands(rootCommand())
+	for _, c := range commands {
+		page := readFile(t, filepath.Join(dir, strings.ReplaceAll(c.CommandPath(), " ", "-")+".1"))
+		page = words(strings.ReplaceAll(roffMarkup.ReplaceAllString(page, ""), `\\`, `\`))
+		texts := []string{c.Short, c.UseLine(), c.Long, c.Example}
+		c.Flags().VisitAll(func(f *pflag.Flag) {
+			if _, usage := pflag.UnquoteUsage(f); !f.Hidden {
+				texts = append(texts, "--"+f.Name, usage)
+			}
+		})
+		for _, text := range texts {
+			if !strings.Contains(page, words(text)) {
+				t.Errorf("the page of %s lacks %q:\n%s", c.CommandPath(), words(text), page)
 			}
 		}
 	}
-	agent := readFile(t, filepath.Join(dir, "parley-agent.1"))
-	for _, want := range []string{
-		"parley\\-agent \\- Run a cluster node until it is stopped\n",
-		".TP\n\\fB\\-\\-max\\-jobs\\fP=4\nmaximum number of concurrent jobs on a coordinator, without endless streams; further jobs are queued. ",
-		".EX\n{\"ready\":true,",
-		".TP\n\\fB2\\fP\nusage error, address or data directory already in use, or the cluster to join has a different label\n",
-		".SH SEE ALSO\n\\fBparley(1)\\fP\n",
-	} {
-		if !strings.Contains(agent, want) {
-			t.Errorf("the page of parley agent has no %q:\n%s", want, agent)
-		}
-	}
-	if _, err := os.Stat(filepath.Join(dir, "parley-man.1")); err == nil {
-		t.Error("a hidden command has a page")
+	if pages, _ := os.ReadDir(dir); len(pages) != len(commands) {
+		t.Errorf("%d pages for %d visible commands", len(pages), len(commands))
 	}
 }

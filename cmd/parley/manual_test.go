@@ -10,6 +10,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/cobra"
+
+	"parley/cmd/parley/manpage"
 )
 
 var update = flag.Bool("update", false, "write docs/reference/cli.md anew")
@@ -66,14 +68,10 @@ func describeCommand(b *strings.Builder, c *cobra.Command) {
 	if flags := c.LocalFlags().FlagUsagesWrapped(120); flags != "" {
 		fmt.Fprintf(b, "Flags:\n\n```\n%s```\n\n", flags)
 	}
-	fmt.Fprintf(b, "Examples:\n\n```\n%s\n```\n\nExit codes:\n\n", unindented(c.Example))
+	fmt.Fprintf(b, "Examples:\n\n```\n%s\n```\n\nExit codes:\n\n", manpage.Unindent(c.Example))
 	for _, code := range codes {
 		fmt.Fprintf(b, "- `%s` %s\n", code.number, code.meaning)
 	}
-}
-
-func unindented(text string) string {
-	return strings.TrimPrefix(strings.ReplaceAll(text, "\n  ", "\n"), "  ")
 }
 
 // pages are what a help says of other pages beside docs/reference/cli.md.
@@ -82,15 +80,23 @@ var pages = regexp.MustCompile(`\bdocs/(\w+/)?([\w-]+\.md)`)
 // helpOf returns what a command does, as Markdown, and what its exit codes mean.
 func helpOf(c *cobra.Command) (text string, codes []exitMeaning) {
 	text, codes = splitHelp(c)
-	text = fenced(strings.NewReplacer("*", `\*`, "<", `\<`).Replace(text))
-	return pages.ReplaceAllString(text, "[$2](../$1$2)"), codes
+	return pages.ReplaceAllString(manpage.Markdown(text), "[$2](../$1$2)"), codes
 }
 
-var indented = regexp.MustCompile(`(?m)\n*(^  .*\n?)+\n*`)
+// exitMeaning is one exit code in the help of a command.
+type exitMeaning struct{ number, meaning string }
 
-// fenced makes code blocks of lines that are indented.
-func fenced(text string) string {
-	return indented.ReplaceAllStringFunc(text, func(block string) string {
-		return "\n\n```\n" + unindented(strings.Trim(block, "\n")) + "\n```\n\n"
-	})
+var exitCodes = regexp.MustCompile(`(?s)\n\nExit codes: (.*)\.$`)
+
+// splitHelp separates the list of exit codes from the rest of a command's help.
+func splitHelp(c *cobra.Command) (text string, codes []exitMeaning) {
+	text = c.Long
+	if found := exitCodes.FindStringSubmatchIndex(text); found != nil {
+		for part := range strings.SplitSeq(strings.ReplaceAll(text[found[2]:found[3]], "\n", " "), "; ") {
+			number, meaning, _ := strings.Cut(part, " ")
+			codes = append(codes, exitMeaning{number, meaning})
+		}
+		text = text[:found[0]]
+	}
+	return text, codes
 }

@@ -83,7 +83,7 @@ func addCommands(root *cobra.Command) {
 	group("Work with a cluster", devCommand(), statusCommand(), jobsCommand(), jobCommand(), waitCommand(), loginCommand(), logoutCommand())
 	group("Operate a cluster", agentCommand(), healthCommand(), coordinatorsCommand(), keysCommand(), tokenCommand(),
 		backupCommand(), restoreCommand())
-	root.AddCommand(benchCommand(), completionCommand(), manCommand(), pipeCommand(), memberCommand(), versionCommand())
+	root.AddCommand(benchCommand(), completionCommand(), pipeCommand(), memberCommand(), versionCommand())
 }
 
 // defaultToNoArgs makes the commands that declare no positional arguments reject them, and complete none.
@@ -94,6 +94,18 @@ func defaultToNoArgs(c *cobra.Command) {
 	for _, sub := range c.Commands() {
 		defaultToNoArgs(sub)
 	}
+}
+
+// userCommands returns a command and its descendants, except the hidden ones.
+func userCommands(c *cobra.Command) (all []*cobra.Command) {
+	if c.Hidden {
+		return nil
+	}
+	all = append(all, c)
+	for _, below := range c.Commands() {
+		all = append(all, userCommands(below)...)
+	}
+	return all
 }
 
 // commandGroup returns a command that only has subcommands.

@@ -1,15 +1,12 @@
 package process
 
 import (
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
-
-	"parley/internal/process/panics"
 )
 
-// command is what the manual page of a command says.
+// command is what the reference says of a command.
 type command struct {
 	hasJSON   bool
 	exitCodes []string
@@ -18,27 +15,28 @@ type command struct {
 // commands holds the commands without subcommands, by names such as "parley job show".
 type commands map[string]command
 
-var manExitCode = regexp.MustCompile(`\.TP\n\\fB(\d+)\\fP\n`)
+var (
+	listedExitCode = regexp.MustCompile("(?m)^- `(\\d+)` ")
+	listedJSONFlag = regexp.MustCompile(`(?m)^ +--json\b`)
+)
 
-// documentedCommands reads the manual pages that the binary writes.
+// documentedCommands reads the reference of the commands, which a test of cmd/parley holds to their help.
 func documentedCommands(t *testing.T) commands {
 	t.Helper()
-	p, all := newPlace(t), commands{}
-	p.ok("man", ".")
-	for _, file := range panics.Must(filepath.Glob(p.path("*.1"))) {
-		stem := strings.TrimSuffix(file, ".1")
-		if subcommands, _ := filepath.Glob(stem + "-*.1"); len(subcommands) > 0 {
+	all := commands{}
+	for section := range strings.SplitSeq(readFile(t, "../../docs/reference/cli.md"), "\n## ") {
+		name, text, _ := strings.Cut(section, "\n")
+		if !strings.HasPrefix(name, "parley ") {
 			continue
 		}
-		page := readFile(t, file)
-		c := command{hasJSON: strings.Contains(page, `\fB\-\-json\fP`)}
-		for _, match := range manExitCode.FindAllStringSubmatch(page, -1) {
+		c := command{hasJSON: listedJSONFlag.MatchString(text)}
+		for _, match := range listedExitCode.FindAllStringSubmatch(text, -1) {
 			c.exitCodes = append(c.exitCodes, match[1])
 		}
-		all[strings.ReplaceAll(filepath.Base(stem), "-", " ")] = c
+		all[name] = c
 	}
 	if train := all["parley train"]; len(all) < 30 || !train.hasJSON || len(train.exitCodes) == 0 {
-		t.Fatalf("the manual pages were not understood: %+v", all)
+		t.Fatalf("the reference was not understood: %+v", all)
 	}
 	return all
 }

@@ -111,6 +111,7 @@ var order = [][]string{
 	{"runner/tune", "runner/survey"},
 	{"runner"},
 
+	{"cmd/parley/manpage"},
 	{".", "cmd/parley", "test/process", "test/networks"},
 }
 
