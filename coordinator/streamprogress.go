@@ -252,7 +252,7 @@ type streamMark struct {
 	// Settings are the job's keys that a job which continues must not change, with their values
 	// (job.Job.StreamSettings).
 	Settings map[string]string
-	// Rules is the version of the training rules, job.Run.Rules. 0 stands for firstStreamRules.
+	// Rules is the version of the training rules that the stream began with. 0 stands for firstStreamRules.
 	Rules int `json:",omitempty"`
 	// Progress is what the checkpoint's parameters have learned.
 	Progress streamProgress

@@ -28,7 +28,7 @@ import (
 type PersistentState struct {
 	// Phase is the one that the job was in.
 	Phase Phase
-	// Rules is the version of the training rules (job.RunRules) under which a training job's plan was made. Releases up
+	// Rules is the version of the training rules under which a training job's plan was made. Releases up
 	// to 0.3.0 have stored none.
 	Rules int `json:",omitempty"`
 	// Era counts how often the ranges have been made anew.

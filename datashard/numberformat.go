@@ -6,7 +6,7 @@ import (
 	"parley/datashard/columnuse"
 	"parley/datashard/format/fileheader"
 	"parley/internal/feature"
-	"parley/internal/job/compat"
+	"parley/internal/migrate"
 	"parley/internal/param"
 	"parley/internal/parse/coltype"
 	"parley/internal/plan"
@@ -29,8 +29,8 @@ const NumberFormatWarning = "number_format"
 // the job's data rules are too old for it.
 func (s *ScanResult) detectLocale(ctx context.Context) error {
 	source := s.source
-	// SharedNotation is the rule that the other columns of a file decide whether 1.042 has a decimal mark.
-	infers := source.Spec.Rules.Has(compat.SharedNotation)
+	// infers says that the other columns of a file decide whether 1.042 has a decimal mark.
+	infers := !migrate.Options(source.Spec.Rules).SeparateNotations
 	if source.Fitted != nil { // without a transform, the cells are profiled
 		infers = source.Fitted.Transform == nil
 	}

@@ -14,7 +14,6 @@ import (
 	"parley/internal/feature/datastats"
 	"parley/internal/feature/fitting"
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
@@ -83,9 +82,7 @@ func (s *Schema) allKinds() map[string]string {
 
 // KindsWithLevels is Kinds, in which the columns of pandas' categorical dtype have the kind cell.OfLevels.
 func (s *Schema) KindsWithLevels() map[string]string {
-	// The data rules are a version number that a job or model records, so that later releases read its data in the same
-	// way. Rules older than DecimalStrings do not tell these columns from other strings, whose kind is AsCategory.
-	if len(s.unpacked.Categorical) == 0 || !s.policy.Rules().Has(compat.DecimalStrings) {
+	if len(s.unpacked.Categorical) == 0 || s.policy.Options().UnmarkedLevels {
 		return s.kinds
 	}
 	kinds := maps.Clone(s.kinds)

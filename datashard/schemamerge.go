@@ -10,7 +10,6 @@ import (
 	"parley/datashard/columnuse"
 	"parley/datashard/format"
 	"parley/datashard/format/fileheader"
-	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
@@ -263,8 +262,8 @@ func (s *Schema) addKinds(kinds map[string]string) {
 		s.kinds = maps.Clone(kinds)
 		return
 	}
-	// Under data rules older than AddedColumns, a column that the first file lacks counts as a disagreement.
-	mayAdd := s.policy.Rules().Has(compat.AddedColumns)
+	// Without mayAdd, a column that the first file lacks counts as a disagreement.
+	mayAdd := !s.policy.Options().FirstFileTypes
 	for name, kind := range kinds {
 		if known, isKnown := s.kinds[name]; known != kind && (isKnown || !mayAdd) {
 			kind = string(cell.Undecided)

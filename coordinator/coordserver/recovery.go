@@ -29,6 +29,7 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/job"
+	"parley/internal/migrate"
 	"parley/internal/param"
 	"parley/internal/plan"
 	parleyv1 "parley/proto/parley/v1"
@@ -261,7 +262,12 @@ func loadOutcome(dir string) (*parleyv1.Outcome, error) {
 		return nil, errors.New("the file is empty")
 	}
 	o := &parleyv1.Outcome{}
-	return o, proto.Unmarshal(text, o)
+	err = proto.Unmarshal(text, o)
+	if o.Fault != nil && o.NoCheckpoint == nil { // which only old releases leave out
+		noCheckpoint, reason := migrate.Outcome(o.Fault.GetMessage(), o.GetStopped())
+		o.NoCheckpoint, o.StopReason = &noCheckpoint, reason
+	}
+	return o, err
 }
 
 // loadManifest reads a packed manifest, and keeps its bytes in r.manifests[i]. It returns nil if the file is missing or

@@ -9,6 +9,7 @@ import (
 	"parley/internal/feature/datastats"
 	"parley/internal/job"
 	"parley/internal/job/compat"
+	"parley/internal/migrate"
 	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
 )
@@ -35,6 +36,9 @@ func NewPolicy(r *Request, matchesNames bool) *Policy {
 	p.Speller = sync.OnceValue(func() *table.Speller { return p.NewSpeller(nil) })
 	return p
 }
+
+// Options returns how the job or the model reads cells.
+func (p *Policy) Options() *cell.Options { return migrate.Options(p.Rules()) }
 
 // PartitionKeys are the columns that a dataset has in the key=value directories of its paths.
 type PartitionKeys struct {

@@ -7,7 +7,6 @@ import (
 
 	"parley/datashard/format/columnar"
 	"parley/datashard/format/vectorcell"
-	"parley/internal/feature"
 	"parley/internal/feature/datastats"
 	"parley/internal/feature/fitting"
 	"parley/internal/job"
@@ -65,7 +64,7 @@ func (p *Policy) chooseWide(fields []columnar.Field, isPair bool) (w vectorcell.
 			continue
 		case f.Width > 0 && (len(listed) == 0 || len(listed) == 1 && isUnchanged(listed[0], f.Name)):
 			vectors = append(vectors, f.Name)
-		case f.Width > 0 || !f.Unsupported && !f.Index && !coltype.IsIDName(f.Name, feature.Rules):
+		case f.Width > 0 || !f.Unsupported && !f.Index && !coltype.IsIDName(f.Name):
 			others = append(others, f.Name)
 		case !isPair: // a single numeric column may be a label such as class_id
 			continue
@@ -132,7 +131,7 @@ func (r *Request) CheckWideLabels(w vectorcell.WideColumns, path string, labels 
 	}
 	n := len(labels)
 	distinct := n > 2 && len(slices.Compact(slices.Sorted(slices.Values(labels)))) == n
-	isID := distinct && (coltype.IsIDName(w.Label, feature.Rules) || n > 20 && labels[n-1]-labels[0] == float32(n-1))
+	isID := distinct && (coltype.IsIDName(w.Label) || n > 20 && labels[n-1]-labels[0] == float32(n-1))
 	if w.Label == "" || r.Spec.Label == nil && isID {
 		return param.Errorf(param.Invalid, "%s: has no label beside the vectors of column %s: name a numeric column "+
 			"with --label or data.label.column", path, table.Quote(w.Vector))

@@ -13,7 +13,6 @@ import (
 	"parley/datashard/location"
 	"parley/datashard/rawfile"
 	"parley/datashard/spool"
-	"parley/internal/job/compat"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
@@ -90,7 +89,7 @@ func (t *textFilter) copy(ctx context.Context, w *bufio.Writer, cuts []int64) er
 	f := t.data
 	sizes := t.dataset.Sizes
 	return f.EachChunk(ctx, plan.SplitID{Parts: 1}, cuts, sizes, func(chunk rawfile.Lines) error {
-		if t.csv != nil && t.lines == t.header.Lines && t.dataset.Policy.Rules().Has(compat.SharedNotation) {
+		if t.csv != nil && t.lines == t.header.Lines && !t.dataset.Policy.Options().SeparateNotations {
 			t.followDecimalCommas(chunk.Text)
 		}
 		if err := t.copyChunk(w, chunk.Text); err != nil {

@@ -3,6 +3,7 @@ package artifact
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"parley/internal/migrate"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/process/panics"
@@ -102,6 +104,19 @@ type Event struct {
 	// Rows are the bad rows of a quarantine event. EventLog writes them to quarantine.jsonl, one per line, instead of
 	// events.jsonl.
 	Rows []plan.BadRow `json:"rows,omitempty"`
+}
+
+// UnmarshalJSON reads an event of any release.
+func (e *Event) UnmarshalJSON(text []byte) error {
+	type fields Event // without this method
+	err := json.Unmarshal(text, (*fields)(e))
+	if e.Code == "" && e.ModelSHA256 == "" {
+		old := migrate.Event(string(e.Kind), e.Message)
+		e.Code = EventCode(old.Code)
+		e.ModelSHA256 = old.ModelSHA256
+		e.Decision = cmp.Or(e.Decision, Decision(old.Decision))
+	}
+	return err
 }
 
 // OfEpoch reports whether the event has the metrics of an epoch, as opposed to those of the trained model.

@@ -3,7 +3,6 @@ package feature
 import (
 	"fmt"
 
-	"parley/internal/job/compat"
 	"parley/internal/linalg/buffer"
 	"parley/internal/parse/coltype"
 	"parley/internal/rows/batch"
@@ -23,7 +22,7 @@ type Applier struct {
 	coded     coded.Cells   // scratch for fill
 	fields    []coded.Cells // by feature, for ApplyFields; without Codes if the cells are in slots
 	classes   map[string]float32
-	spellings *coltype.Spellings // of classes; nil without compat.LabelSpellings
+	spellings *coltype.Spellings // of classes; nil if labels must match exactly
 	labels    []float32
 	hidden    []float32 // labels of the rows of weight 0
 	encoder   *text.Encoder
@@ -54,7 +53,7 @@ func (a *Applier) prepare() {
 		for i, name := range a.t.def.Classes {
 			a.classes[name] = float32(i)
 		}
-		if a.t.def.Config.Rules.Has(compat.LabelSpellings) && a.binding.LabelAt >= 0 {
+		if !a.binding.Options.ExactLabels && a.binding.LabelAt >= 0 {
 			a.spellings = a.binding.Label.spellings(a.t.def.Classes)
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/job/compat"
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
@@ -22,6 +21,7 @@ import (
 // so it belongs to one Parser.
 type Binding struct {
 	*Config
+	Options *cell.Options // those of the Config
 
 	LabelAt    int
 	WeightAt   int
@@ -61,7 +61,7 @@ func (r *Config) Bind(names []string) Binding {
 		}
 		return index.Of(name)
 	}
-	b := Binding{Config: r, Names: names, Documents: bindDocuments(r.Text, names),
+	b := Binding{Config: r, Options: r.ParseOptions(), Names: names, Documents: bindDocuments(r.Text, names),
 		LabelAt: at(r.LabelColumn()), WeightAt: at(r.Weight), ExposureAt: at(r.Exposure), OffsetAt: at(r.Offset),
 		userAt: at(r.User), itemAt: at(r.Item)}
 	b.RangesAt = buffer.Map(r.Ranges, func(rule RangeRule) int { return at(rule.Column) })
@@ -82,13 +82,13 @@ func (r *Config) Bind(names []string) Binding {
 		b.Readings = append(b.Readings, r.Read[name])
 		b.zones = append(b.zones, LoadZones(r.Zones[name]))
 	}
-	if r.Rules.Has(compat.LabelSpellings) && r.Label != nil && r.Label.Map != nil {
+	if !b.Options.ExactLabels && r.Label != nil && r.Label.Map != nil {
 		b.LabelKeys = r.Label.spellings(sortedKeys(r.Label.Map))
 	}
 	if r.WeightMap != nil {
 		b.weightKeys = coltype.NewSpellings(sortedKeys(r.WeightMap))
 	}
-	b.codes = cell.MissingNumbers(r.Missing, r.Rules)
+	b.codes = b.Options.MissingNumbers(r.Missing)
 	b.Dense = make([]*stats.Dense, len(r.Features))
 	b.Prepared, b.preparedValues = make([][]float64, len(r.Features)), make([][]float64, len(r.Features))
 	return b

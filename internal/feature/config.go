@@ -7,6 +7,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/job/compat"
+	"parley/internal/migrate"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
 	"parley/internal/report/display"
@@ -72,6 +73,9 @@ type Config struct {
 	// Rules is data.rules. It is saved as the version of the Transform.
 	Rules compat.DataRules `json:"-"`
 }
+
+// ParseOptions returns how the cells are read, which differs for the transforms of earlier releases.
+func (r *Config) ParseOptions() *cell.Options { return migrate.Options(r.Rules) }
 
 // LabelColumn returns the name of the label column, or "".
 func (r *Config) LabelColumn() string {

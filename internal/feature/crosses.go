@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 
-	"parley/internal/job/compat"
 	"parley/internal/parse/cell"
 )
 
@@ -26,17 +25,12 @@ func AppendPart(key, value []byte) []byte {
 // PartValue returns a row's value of part j of feature i, which must not be binned. It is valid until the next call.
 func (b *Binding) PartValue(in *Parser, i, j, row int) []byte {
 	clock, column := b.TimeParts[i][j], b.PartsAt[i][j]
-	if clock == 0 && b.HashBits > 0 && b.Rules.Has(compat.BooleanDigits) {
-		return cell.BooleanDigit(cell.Normalize(in.category(column, row)))
-	}
-	if clock == 0 && b.Rules.Has(compat.LowerCaseBooleans) {
-		return cell.Normalize(in.category(column, row))
-	}
-	if clock == 0 && b.Rules.Has(compat.CanonicalCategories) {
-		return cell.TrimPointZero(in.Cell(column, row))
-	}
 	if clock == 0 {
-		return in.Cell(column, row)
+		text := b.Options.Spelling.Respell(in.category(column, row))
+		if b.HashBits > 0 && b.Options.Spelling == cell.BooleanDigits {
+			return cell.BooleanDigit(text)
+		}
+		return text
 	}
 	t := in.Times(column)
 	if t.States[row] != CellPresent {

@@ -24,6 +24,10 @@ type Definition struct {
 // be changed afterwards. paths has the key path of each feature for messages, and may be nil unless references is set.
 // references asks for the reference levels of model.inference. The error is Invalid.
 func (def *Definition) Build(paths []string, references bool) (*Transform, error) {
+	fromZero := def.Config.ParseOptions().OutliersFromZero
+	for i := range def.States {
+		def.States[i].FromZero = fromZero
+	}
 	t := new(Transform).set(*def, Layout{columns: def.SparseColumns})
 	err := t.layout.layOut(paths)
 	if err == nil && references {

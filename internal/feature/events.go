@@ -3,7 +3,6 @@ package feature
 import (
 	"fmt"
 
-	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
@@ -24,26 +23,18 @@ type Events struct {
 	userIDs, itemIDs *CategoryList
 	index            panics.Once // makes the dictionaries and indexes of these lists
 	users, items     idIndex
-	rules            compat.DataRules
+	options          *cell.Options
 	weights          map[string]float64 // data.weight.map
 	weightKeys       *coltype.Spellings
 }
 
-// ID returns the id that a cell means, as Users and Items would have it. pandas writes 17 as 17.0 once a column has a
-// gap.
-func (e *Events) ID(text []byte) []byte { return idOf(text, e.rules) }
+// ID returns the id that a cell means, as Users and Items would have it.
+func (e *Events) ID(text []byte) []byte { return e.options.ID(text) }
 
 // MappedWeight returns the weight that data.weight.map gives to a text, if there is one.
 func (e *Events) MappedWeight(text []byte) (float64, bool) {
 	key, ok := MapKey(e.weights, e.weightKeys, text)
 	return e.weights[key], ok
-}
-
-func idOf(text []byte, rules compat.DataRules) []byte {
-	if rules.Has(compat.WholeIDs) {
-		return cell.TrimZeroFraction(text)
-	}
-	return text
 }
 
 // Events returns the columns and ids of events, or nil for other rows. The caller must not change them.
@@ -84,7 +75,7 @@ func (def *Definition) SetIDs(users, items *CategoryList) error {
 	if def.Sparse || r.Item == "" || users.len() == 0 || items.len() == 0 || !users.ascends(1) || !items.ascends(1) {
 		return param.Errorf(param.Corrupt, "the ids of users and items are missing or not sorted")
 	}
-	e := &Events{User: r.User, Item: r.Item, Weight: r.Weight, userIDs: users, itemIDs: items, rules: r.Rules}
+	e := &Events{User: r.User, Item: r.Item, Weight: r.Weight, userIDs: users, itemIDs: items, options: r.ParseOptions()}
 	e.weights, e.weightKeys = r.WeightMap, coltype.NewSpellings(sortedKeys(r.WeightMap))
 	def.events = e
 	return nil
@@ -92,7 +83,7 @@ func (def *Definition) SetIDs(users, items *CategoryList) error {
 
 // readIDs reads the ids of a column, and marks the rows without one as bad.
 func (in *Parser) readIDs(ids *IDCells, column int, role string) {
-	ids.set(in.Column(column), in.Batch.Rows, in.Binding.Rules)
+	ids.set(in.Column(column), in.Batch.Rows, in.Binding.Options)
 	for i, row := range ids.Rows {
 		if !in.Bad[row] && len(ids.Others.Key(i)) == 0 {
 			in.mark(row, role, fmt.Sprintf("the %s id in column %s is missing: fill it in, or remove the row", role, in.Binding.Names[column]))

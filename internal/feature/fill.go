@@ -73,7 +73,7 @@ func (a *Applier) fillNumbers(in *Parser, i int, columns []uint32, values []floa
 			x = b.FiniteFor(x)
 		}
 		v := b.mean(f)
-		if b.UsesValue(x, a.binding.Rules) {
+		if b.UsesValue(x) {
 			v = b.value(f, x)
 		}
 		if cell.TooLarge(v) {

@@ -6,7 +6,6 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
-	"parley/internal/job/compat"
 	"parley/internal/parse/cell"
 )
 
@@ -75,18 +74,13 @@ func (f Fitted) Category(part int, text string, rules *CellRules) string {
 	if slices.Contains(rules.Markers, text) || isNumber && slices.Contains(rules.Codes, x) && !cell.IsPadded([]byte(text)) {
 		return MissingCategory
 	}
-	if rules.Version.Has(compat.UnicodeNFC) {
+	if !rules.Unnormalized {
 		text = norm.NFC.String(text)
 	}
-	switch {
-	case f.IsPlain():
-		if at := f.index().find([]byte(text)); at >= 0 {
-			return f.Values.at(at)
-		}
-	case rules.Version.Has(compat.LowerCaseBooleans):
-		text = string(cell.Normalize([]byte(text)))
-	case rules.Version.Has(compat.CanonicalCategories):
-		text = string(cell.TrimPointZero([]byte(text)))
+	if !f.IsPlain() {
+		text = string(rules.Spelling.Respell([]byte(text)))
+	} else if at := f.index().find([]byte(text)); at >= 0 {
+		return f.Values.at(at)
 	}
 	if aliases := f.index().aliases; aliases != nil && aliases[part][text] != "" {
 		return aliases[part][text]
@@ -151,9 +145,9 @@ func (f Fitted) Averages() *Averages {
 
 // CellRules are the settings by which a Transform reads cells. Its fields must not be changed.
 type CellRules struct {
-	Version  compat.DataRules // of the rules
-	HashBits int              // 0 without hashing
-	Text     []string         // the columns of documents
+	cell.Options
+	HashBits int      // 0 without hashing
+	Text     []string // the columns of documents
 	Exposure string
 	Offset   string
 	// Markers and Codes are the texts and the numbers of data.missing. Spellings mark a missing value among
@@ -172,15 +166,16 @@ func (t *Transform) SparseSteps() (scale float32, weighted bool) {
 }
 
 // HasLegacyNumbers reports whether t knows binary numbers by the text of table.AppendLegacyNumber.
-func (t *Transform) HasLegacyNumbers() bool { return !t.def.Config.Rules.Has(compat.PlainLongNumbers) }
+func (t *Transform) HasLegacyNumbers() bool { return t.def.Config.ParseOptions().EarlyExponents }
 
 // CellRules returns how t reads cells.
 func (t *Transform) CellRules() CellRules {
 	r := &t.def.Config
-	rules := CellRules{Version: r.Rules, HashBits: r.HashBits, Text: r.Text, Exposure: r.Exposure, Offset: r.Offset, Markers: r.Missing,
-		Codes: cell.MissingNumbers(r.Missing, r.Rules), Read: r.Read, Zones: r.Zones, Unreadable: r.Unreadable,
+	options := r.ParseOptions()
+	rules := CellRules{Options: *options, HashBits: r.HashBits, Text: r.Text, Exposure: r.Exposure, Offset: r.Offset, Markers: r.Missing,
+		Codes: options.MissingNumbers(r.Missing), Read: r.Read, Zones: r.Zones, Unreadable: r.Unreadable,
 		Units: slices.Clone(cell.Symbols[cell.Percent:])}
-	if r.Rules.Has(compat.TypeInference) {
+	if !options.Untyped {
 		rules.Spellings = cell.MissingSpellings[:]
 	}
 	return rules

@@ -3,8 +3,8 @@ package feature
 import (
 	"strconv"
 
-	"parley/internal/job/compat"
 	"parley/internal/linalg/buffer"
+	"parley/internal/parse/cell"
 	"parley/internal/rows/batch"
 	"parley/internal/rows/dictionary"
 	"parley/internal/rows/table"
@@ -41,7 +41,7 @@ type IDCells struct {
 	ofKeys []int32         // their positions
 }
 
-func (ids *IDCells) set(c *table.Column, rows int, rules compat.DataRules) {
+func (ids *IDCells) set(c *table.Column, rows int, options *cell.Options) {
 	ids.Small, ids.Rows = buffer.Resize(ids.Small, rows), ids.Rows[:0]
 	ids.Others.Reset()
 	for row := range rows {
@@ -49,7 +49,7 @@ func (ids *IDCells) set(c *table.Column, rows int, rules compat.DataRules) {
 		switch {
 		case c.IsMissing(row):
 		case c.Kind == table.Text:
-			id = idOf(c.Cell(row), rules)
+			id = options.ID(c.Cell(row))
 		case c.Kind == table.Number && c.Numbers[row] == float64(int32(c.Numbers[row])&(smallIDs-1)):
 			ids.Small[row] = int32(c.Numbers[row])
 			continue

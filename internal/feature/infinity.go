@@ -4,11 +4,10 @@ import (
 	"bytes"
 	"math"
 
-	"parley/internal/job/compat"
 	"parley/internal/parse/cell"
 )
 
-// With compat.Infinities, numeric and binned features take inf and -inf, which a division by zero leaves in a table.
+// Numeric and binned features take inf and -inf, which a division by zero leaves in a table.
 // Such a cell has the state CellWrong, so labels, weights and statistics never see it. A finite number stands in for
 // it.
 
@@ -17,15 +16,15 @@ var infinityNames = [2]string{"-inf", "inf"}
 
 // TakesInfinity reports whether a numeric or binned feature accepts the infinity of a sign in a column that is read as
 // r.
-func (f *Feature) TakesInfinity(sign int, r cell.Reading, rules compat.DataRules) bool {
+func (f *Feature) TakesInfinity(sign int, r cell.Reading, options *cell.Options) bool {
 	inDomain := len(f.Logs) == 0 || float64(sign)*f.Scale > 0
-	return rules.Has(compat.Infinities) && inDomain && !f.Refuse && !f.Trend && !r.IsTime()
+	return !options.OnlyFinite && inDomain && !f.Refuse && !f.Trend && !r.IsTime()
 }
 
 // Infinity returns the sign of a cell that is an infinity which the feature accepts, and 0 for other cells.
 func (f *Feature) Infinity(in *Parser, column, row int) int {
 	if sign := cell.Infinity(in.Cell(column, row)); sign != 0 &&
-		f.TakesInfinity(sign, in.Binding.Readings[column], in.Binding.Rules) {
+		f.TakesInfinity(sign, in.Binding.Readings[column], in.Binding.Options) {
 		return sign
 	}
 	return 0
@@ -59,7 +58,7 @@ func (f Fitted) StandIn(sign int, rules *CellRules) (float64, bool) {
 	if f.IsNumeric() {
 		x = f.FiniteFor(x)
 	}
-	return x, f.TakesInfinity(sign, rules.Read[f.Column], rules.Version)
+	return x, f.TakesInfinity(sign, rules.Read[f.Column], &rules.Options)
 }
 
 // ValueOf returns what a numeric feature is for a number after scale and logarithms that is no outlier.

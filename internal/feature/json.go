@@ -198,7 +198,7 @@ func (j *transformJSON) transform() (*Transform, error) {
 			return nil, fmt.Errorf("read features: %w", err)
 		}
 	}
-	if err := def.check(j.Version, j.Columns); err != nil {
+	if err := def.check(j.Columns); err != nil {
 		return nil, param.Errorf(param.Corrupt, "read features: %v", err)
 	}
 	t, err := def.Build(nil, false)
@@ -228,12 +228,12 @@ func decodeTransform(data []byte, terms *text.Vectorizer, lists []*CategoryList)
 	return j, nil
 }
 
-// check validates a decoded Definition, given the version and the number of columns that were saved with it.
-func (def *Definition) check(version compat.DataRules, columns int64) error {
+// check validates a decoded Definition, given the number of columns that was saved with it.
+func (def *Definition) check(columns int64) error {
 	r := &def.Config
 	switch {
-	case version < 1 || version > Rules || !version.Has(compat.TypeInference) && len(r.Read) > 0:
-		return fmt.Errorf("version %d is unsupported", version)
+	case r.Rules < 1 || r.Rules > Rules || r.ParseOptions().Untyped && len(r.Read) > 0:
+		return fmt.Errorf("version %d is unsupported", r.Rules)
 	case len(def.States) != len(r.Features):
 		return fmt.Errorf("%d blocks for %d features", len(def.States), len(r.Features))
 	case len(r.Auto) > 0 || r.HashBits < 0 || r.HashBits > param.MaxHashBits:

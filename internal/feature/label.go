@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"parley/internal/job/compat"
 	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
@@ -62,7 +61,7 @@ func (b *Binding) LabelValue(in *Parser, row int) (value float32, isNumber bool)
 func (a *Applier) booleanLabel(in *Parser, row int) float32 {
 	b := &a.binding
 	value := slices.Index([]string{"false", "true"}, string(cell.AppendCanonical(nil, in.Cell(b.LabelAt, row))))
-	if value < 0 || a.recodes() || !b.Rules.Has(compat.BooleanDigits) {
+	if value < 0 || a.recodes() || b.Options.Spelling != cell.BooleanDigits {
 		in.mark(row, BadLabelCode, in.notNumber("label", b.LabelAt, row))
 		return 0
 	}
@@ -78,7 +77,7 @@ func (a *Applier) asInTraining(name []byte) []byte {
 	if class, ok := a.spellings.Find(string(name)); ok {
 		return []byte(class)
 	}
-	if len(a.classes) != 2 || !a.binding.Rules.Has(compat.BooleanDigits) {
+	if len(a.classes) != 2 || a.binding.Options.Spelling != cell.BooleanDigits {
 		return name
 	}
 	for _, other := range Spellings(string(name)) {

@@ -3,8 +3,8 @@ package feature
 import (
 	"sync"
 
-	"parley/internal/job/compat"
 	"parley/internal/param"
+	"parley/internal/parse/cell"
 )
 
 // MaxColumns bounds the number of columns: column ids stay below it, with room
@@ -63,9 +63,10 @@ func (l *Layout) layOut(paths []string) error {
 			categorical = append(categorical, i)
 		}
 	}
+	options := l.def.Config.ParseOptions()
 	for _, i := range categorical {
-		l.prepareLookups(i)
-		if l.def.Config.Rules.Has(compat.AveragedUnseen) {
+		l.prepareLookups(i, options)
+		if !options.ZeroForUnseen {
 			l.prepareAverages(i)
 		}
 	}
@@ -99,27 +100,26 @@ func (l *Layout) layOutModule() error {
 }
 
 // prepareLookups sets up how the categories of feature i are found.
-func (l *Layout) prepareLookups(i int) {
+func (l *Layout) prepareLookups(i int, options *cell.Options) {
 	b := &l.def.States[i]
 	f := &l.def.Config.Features[i]
-	rules := l.def.Config.Rules
 	spec := *f
 	values := b.Values
 	parts := len(f.Parts)
 	plain := f.IsPlain()
 	b.buildIndex = sync.OnceValue(func() categoryIndex {
 		index := categoryIndex{names: dictionaryOf(values, parts)}
-		if rules.Has(compat.CanonicalCategories) && plain {
+		if options.Spelling != cell.Verbatim && plain {
 			index.respelled = respellingsOf(index.names)
 		}
-		if rules.Has(compat.BooleanDigits) {
+		if options.Spelling == cell.BooleanDigits {
 			index.aliasBooleans()
 		}
-		if rules.Has(compat.PaddedCodes) && plain {
+		if !options.ExactCodes && plain {
 			index.aliasCodes(values)
 		}
-		if rules.Has(compat.BooleanDigits) && spec.IsCross() {
-			index.aliases = aliasesOfCross(values, &spec, rules)
+		if options.Spelling == cell.BooleanDigits && spec.IsCross() {
+			index.aliases = aliasesOfCross(values, &spec, options)
 		}
 		index.names.ExpectLookups()
 		return index

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 
-	"parley/internal/job/compat"
 	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
 	"parley/internal/parse/decimal"
@@ -39,7 +38,7 @@ func (in *Parser) parseNumbers(column int) *NumericCells {
 	n.States = buffer.Resize(n.States, in.Batch.Rows)
 	n.Unusual = n.Unusual[:0]
 	n.fresh, n.Typed = true, false
-	if r.IsTime() && in.Binding.Rules.Has(compat.NumericTimes) {
+	if r.IsTime() && !in.Binding.Options.TimesAreNoNumbers {
 		return in.timeNumbers(n, column)
 	}
 	if values, codes := in.ValuesOf(column); codes != nil {
@@ -145,14 +144,14 @@ func (in *Parser) parseNumber(column, row int) (float64, CellState) {
 	var ok bool
 	text, formatted := in.Cell(column, row), r.IsFormattedNumber()
 	if formatted && (c.Plain == nil || !c.Plain[row]) {
-		x, ok = r.FormattedNumber(text, !in.Binding.Rules.Has(compat.MoreNotations))
+		x, ok = r.FormattedNumber(text, in.Binding.Options.FewNotations)
 	} else {
 		x, ok = decimal.Float64(text)
 	}
 	switch {
 	case ok:
 		return x, CellPresent
-	case (formatted || in.Binding.Rules.Has(compat.TypeInference)) && r.IsMissing(text):
+	case (formatted || !in.Binding.Options.Untyped) && r.IsMissing(text):
 		return 0, CellAbsent
 	}
 	return 0, CellWrong

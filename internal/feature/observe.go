@@ -1,7 +1,6 @@
 package feature
 
 import (
-	"parley/internal/job/compat"
 	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
 )
@@ -175,7 +174,7 @@ func (a *Applier) observeCategories(v *InputValues) {
 		switch {
 		case bad || c.IsMissing(row):
 			state = MissingValue
-		case a.hashes != nil && a.binding.Rules.Has(compat.BooleanDigits):
+		case a.hashes != nil && a.binding.Options.Spelling == cell.BooleanDigits:
 			v.text = append(v.text, cell.BooleanDigit(cell.Normalize(a.in.category(v.column, row)))...)
 		case b == nil:
 			v.text = append(v.text, cell.Normalize(a.in.category(v.column, row))...)

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 
-	"parley/internal/job/compat"
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
@@ -160,8 +159,7 @@ func (in *Parser) Times(column int) *DatetimeCells {
 		if dated {
 			t.Values[i], ok = cell.ParseISO(text)
 		}
-		if rules := in.Binding.Rules; !ok && rules.Has(compat.TypeInference) &&
-			(rules.Has(compat.BasicISOTimes) || !cell.IsBasicISO(text)) {
+		if o := in.Binding.Options; !ok && !o.Untyped && (!o.OnlyExtendedISO || !cell.IsBasicISO(text)) {
 			t.Values[i], ok = cell.ParseTime(text, in.Binding.Readings[column])
 			if !ok && cell.MissingSpelling(text) >= 0 {
 				continue
@@ -172,7 +170,7 @@ func (in *Parser) Times(column int) *DatetimeCells {
 			t.States[i] = CellPresent
 		}
 	}
-	if zones := in.Binding.zones[column]; in.Binding.Rules.Has(compat.TimeZones) && (c.Zone != "" || zones != nil) {
+	if zones := in.Binding.zones[column]; !in.Binding.Options.IgnoresZones && (c.Zone != "" || zones != nil) {
 		t.localize(c, zones)
 	}
 	return t
@@ -186,7 +184,7 @@ func (in *Parser) Cell(column, row int) []byte {
 		in.scratch = append(in.scratch[:0], MissingCategory...)
 	case c.Kind == table.Text:
 		return c.Cell(row)
-	case c.Kind == table.Number && !in.Binding.Rules.Has(compat.PlainLongNumbers):
+	case c.Kind == table.Number && in.Binding.Options.EarlyExponents:
 		in.scratch = table.AppendLegacyNumber(in.scratch[:0], c.Numbers[row])
 	default:
 		in.scratch = c.AppendText(in.scratch[:0], row)
@@ -200,19 +198,13 @@ func (in *Parser) notNumber(name string, column, row int) string {
 	if in.Binding.Readings[column].IsTime() {
 		return in.notTime(name, column, row)
 	}
-	if cell.Infinity(text) != 0 && in.Binding.Rules.Has(compat.Infinities) {
+	if cell.Infinity(text) != 0 {
 		return fmt.Sprintf("%s %s is not finite: correct it, or add it to data.missing", name, table.Quote(text))
 	}
 	if _, err := strconv.ParseFloat(string(text), 64); errors.Is(err, strconv.ErrRange) && !bytes.ContainsAny(text, "xX_") {
 		return fmt.Sprintf("%s %s is beyond the range of 64-bit floats: correct it, or remove the row", name, table.Quote(text))
 	}
-	if in.Binding.Rules.Has(compat.TypeInference) {
-		return fmt.Sprintf("%s %s is not a number%s", name, table.Quote(text), in.numberAdvice(column, text))
-	}
-	if cell.MissingSpelling(text) >= 0 {
-		return fmt.Sprintf("%s %s is not a number: if it marks a missing value, add it to data.missing", name, table.Quote(text))
-	}
-	return fmt.Sprintf("%s %s is not a number: write it in plain decimal digits", name, table.Quote(text))
+	return fmt.Sprintf("%s %s is not a number%s", name, table.Quote(text), in.numberAdvice(column, text))
 }
 
 // numberAdvice returns the end of the message about a cell that is not a number in its column's notation.
@@ -226,19 +218,19 @@ func (in *Parser) numberAdvice(column int, text []byte) string {
 	_, isLimit := cell.CutLimitSign(text)
 	_, hasLimits := r.CutLimits()
 	switch {
-	case isLimit && !hasLimits && unit == "" && in.Binding.Rules.Has(compat.Limits):
+	case isLimit && !hasLimits && unit == "":
 		return fmt.Sprintf(" but a limit, which the training data lacks: remove the sign, or train with data.read={%s: %s}",
 			name, cell.PointNumber.WithLimits())
 	case unit != "" && string(measured) != unit:
 		return fmt.Sprintf(" in the unit of its column: write it in %s, with or without that unit", unit)
 	case r.IsFormattedNumber():
 		return fmt.Sprintf(" in the format of its column, such as %s: correct it", r.Example())
-	case isTime && in.Binding.Rules.Has(compat.NumericTimes):
+	case isTime:
 		return fmt.Sprintf(" but a datetime: correct it, or set data.read={%s: %s} for a datetime column", name, cell.AsTime)
 	case point && comma:
 		return fmt.Sprintf(" in plain decimal digits, and the separators of the column are ambiguous: set data.read={%s: %s} or %s",
 			name, cell.PointNumber, cell.CommaNumber)
-	case measured != nil && in.Binding.Rules.Has(compat.Measures):
+	case measured != nil:
 		return fmt.Sprintf(": correct it, or add it to data.missing. A unit is read only if nearly all training values have the same one or none, "+
 			"and a clear decimal separator, which data.read={%s: %s} or %s can give",
 			name, cell.PointNumber, cell.CommaNumber)

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 )
@@ -33,7 +32,7 @@ func (l *Layout) setReferences(paths []string) error {
 	for i := range l.def.States { // slopes have the reference level of their main effect
 		b := &l.def.States[i]
 		l.eachMainEffect(i, func(main *State, category, slope int) {
-			if l.def.Config.Rules.Has(compat.CenteredSlopes) && category == main.Reference-1 &&
+			if !l.def.Config.ParseOptions().OwnReferences && category == main.Reference-1 &&
 				slope < b.categories(&l.def.Config.Features[i]) {
 				b.Reference = slope + 1
 			}
@@ -92,7 +91,7 @@ func (l *Layout) cellRoles(roles []byte, i int) {
 				levels[j] = "0"
 			} else if len(f.Parts) == 1 && f.Parts[0].Name == p.Name && p.Bins == nil && main.Reference > 0 {
 				levels[j] = main.Values.at(main.Reference - 1)
-				if l.def.Config.Rules.Has(compat.CenteredSlopes) {
+				if !l.def.Config.ParseOptions().OwnReferences {
 					levels[j] = string(cell.Normalize([]byte(levels[j])))
 				}
 			}

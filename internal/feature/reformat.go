@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"parley/internal/job/compat"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
 	"parley/internal/rows/table"
@@ -13,8 +12,11 @@ import (
 
 // RestyledInputs returns the input columns whose notation can be inferred: numbers, and dates such as 3/4/2024.
 func (t *Transform) RestyledInputs() (names []string) {
+	if t.def.Config.ParseOptions().Untyped {
+		return nil
+	}
 	for _, in := range t.Inputs() {
-		if (in.Type == "number" || in.Written.OtherOrder() != cell.Undecided) && t.def.Config.Rules.Has(compat.TypeInference) {
+		if in.Type == "number" || in.Written.OtherOrder() != cell.Undecided {
 			names = append(names, in.Name)
 		}
 	}
@@ -31,11 +33,12 @@ func (t *Transform) Restyled(sample *table.Batch, names []string, commas bool) (
 	maps.Copy(restyled.def.Config.Read, t.def.Config.Read)
 	profiles := make([]coltype.Profile, len(names))
 	var locale coltype.Locale // of the sample, if some column shows that it is not that of the training data
+	separate := t.def.Config.ParseOptions().SeparateNotations
 	for i, name := range names {
 		profiles[i] = coltype.Profile{Commas: commas, Rules: t.def.Config.Rules}
 		profiles[i].AddColumn(sample, i)
 		switch was, r := t.def.Config.Read[name], profiles[i].Restyle(t.def.Config.Read[name]); {
-		case !t.def.Config.Rules.Has(compat.SharedNotation) || r.HasDecimalComma() == was.HasDecimalComma():
+		case separate || r.HasDecimalComma() == was.HasDecimalComma():
 		case r.HasDecimalComma():
 			locale = coltype.DecimalComma
 		default:
@@ -43,7 +46,7 @@ func (t *Transform) Restyled(sample *table.Batch, names []string, commas bool) (
 		}
 	}
 	hasCommas := func(p coltype.Profile) bool { return p.Comma > p.Point }
-	if commas && t.def.Config.Rules.Has(compat.SharedNotation) && !slices.ContainsFunc(profiles, hasCommas) {
+	if commas && !separate && !slices.ContainsFunc(profiles, hasCommas) {
 		locale = coltype.DecimalPoint // comma-separated files rarely have decimal commas, and this one shows none
 	}
 	for i, name := range names {

@@ -6,18 +6,17 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
-	"parley/internal/job/compat"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/decimal"
 	"parley/internal/rows/dictionary"
 	"parley/internal/rows/table"
 )
 
-// category returns a cell as a category, which is valid until the next call. With compat.UnicodeNFC it is normalized,
+// category returns a cell as a category, which is valid until the next call. It is normalized,
 // so that ü equals u followed by a combining mark.
 func (in *Parser) category(column, row int) []byte {
 	text := in.Cell(column, row)
-	if !in.Binding.Rules.Has(compat.UnicodeNFC) || cell.IsASCII(text) || norm.NFC.QuickSpan(text) == len(text) {
+	if in.Binding.Options.Unnormalized || cell.IsASCII(text) || norm.NFC.QuickSpan(text) == len(text) {
 		return text
 	}
 	in.normal = norm.NFC.Append(in.normal[:0], text...)
@@ -31,7 +30,7 @@ func (in *Parser) verbatim(column int) *table.Column {
 	switch {
 	case c.Kind != table.Text:
 		return nil
-	case !in.Binding.Rules.Has(compat.UnicodeNFC) || len(c.Text) <= shortCell*in.Batch.Rows && cell.IsASCII(c.Text):
+	case in.Binding.Options.Unnormalized || len(c.Text) <= shortCell*in.Batch.Rows && cell.IsASCII(c.Text):
 		return c
 	}
 	for row, bad := range in.Bad { // the text is shared with other columns
@@ -104,11 +103,11 @@ func codeAliases(values *CategoryList, part, parts int) (aliases map[string]stri
 }
 
 // aliasesOfCross returns the aliases of the booleans and the codes in each part of a crossed feature.
-func aliasesOfCross(values *CategoryList, f *Feature, rules compat.DataRules) []map[string]string {
+func aliasesOfCross(values *CategoryList, f *Feature, options *cell.Options) []map[string]string {
 	parts := len(f.Parts)
 	aliases := make([]map[string]string, parts)
 	for j := range min(parts, values.len()) {
-		if p := f.Parts[j]; rules.Has(compat.PaddedCodes) && p.Time == "" && p.Bins == nil {
+		if p := f.Parts[j]; !options.ExactCodes && p.Time == "" && p.Bins == nil {
 			aliases[j] = codeAliases(values, j, parts)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"math"
 	"strconv"
 
-	"parley/internal/job/compat"
 	"parley/internal/rows/dictionary"
 )
 
@@ -16,6 +15,8 @@ type State struct {
 	// Far is the distance from which a number is an outlier, for which the mean is imputed. It is 0 if the training
 	// data had no outliers.
 	Far float64 `json:"far,omitempty"`
+	// FromZero says that Far is a distance from 0, and not from the mean. It follows from the options of the Config.
+	FromZero bool `json:"-"`
 	// Constant says that all numbers count as the mean, since those of the training data
 	// differed by rounding alone.
 	Constant bool `json:"constant,omitempty"`
@@ -26,7 +27,7 @@ type State struct {
 	// Infinities are the numbers that stand in for -inf and inf, if these are not the ends of Range. See FiniteFor.
 	Infinities []float64 `json:"infinities,omitempty"`
 	// Centers are subtracted from the numbers of a feature with slopes, and their product is divided by Deviation. They
-	// are nil without compat.CenteredSlopes.
+	// may be nil.
 	Centers []float64 `json:"centers,omitempty"`
 	// Indicator says that the feature has a missing indicator column.
 	Indicator bool `json:"indicator,omitempty"`
@@ -170,8 +171,8 @@ func (b *State) value(f *Feature, x float64) float64 {
 }
 
 // UsesValue reports whether x is used as it is. Otherwise the mean is imputed.
-func (b *State) UsesValue(x float64, rules compat.DataRules) bool {
-	return x == x && !b.Constant && !(b.Far > 0 && b.Distance(x, rules) >= b.Far)
+func (b *State) UsesValue(x float64) bool {
+	return x == x && !b.Constant && !(b.Far > 0 && b.Distance(x) >= b.Far)
 }
 
 // bounds returns the values of the feature at the ends of Range, widened by a share of it.
@@ -180,10 +181,13 @@ func (b *State) bounds(f *Feature, share float64) (low, high float32) {
 	return float32(b.value(f, b.Range[0]-margin)), float32(b.value(f, b.Range[1]+margin))
 }
 
-// Distance returns the quantity that Far bounds: the distance of x from the mean, or under older rules from 0.
-func (b *State) Distance(x float64, rules compat.DataRules) float64 {
-	if rules.Has(compat.OutliersFromMean) {
-		x -= b.Mean
+// OutlierCenter returns the number from which Far is measured.
+func (b *State) OutlierCenter() float64 {
+	if b.FromZero {
+		return 0
 	}
-	return math.Abs(x)
+	return b.Mean
 }
+
+// Distance returns the quantity that Far bounds.
+func (b *State) Distance(x float64) float64 { return math.Abs(x - b.OutlierCenter()) }

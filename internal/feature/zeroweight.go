@@ -1,16 +1,15 @@
 package feature
 
 import (
-	"parley/internal/job/compat"
 	"parley/internal/rows/batch"
 )
 
-// With compat.SkipsZeroWeights, only the label of a row of weight 0 is read, since the row keeps its position. Its
+// Only the label of a row of weight 0 is read, since the row keeps its position. Its
 // other cells affect no statistics and are not validated, and its model row is empty.
 
 // FindWeightless lists the good rows of weight 0 in in.Weightless.
 func (in *Parser) FindWeightless() {
-	if in.Binding.WeightAt < 0 || !in.Binding.Rules.Has(compat.SkipsZeroWeights) {
+	if in.Binding.WeightAt < 0 || in.Binding.Options.ReadsWeightless {
 		return
 	}
 	n := in.Weights()

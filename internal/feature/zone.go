@@ -12,7 +12,7 @@ import (
 )
 
 // Datetime features follow the local clock. So that an instant gives the same features in whatever zone it is written,
-// a Transform keeps each column's zone in the training data, and converts to it (compat.TimeZones).
+// a Transform keeps each column's zone in the training data, and converts to it.
 
 // localize converts the datetimes of a column to the time zone in its schema, if any. Those whose UTC offset then fits
 // none of the training data's zones are converted to the first of these zones.

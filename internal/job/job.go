@@ -10,7 +10,7 @@
 // Fields with the tag jsonschema:"-" are not keys, but derived settings (see Resolved). Model says how to add keys
 // for a model kind. The tag affects defines when two jobs are the same (see same.go).
 //
-// runrules.go has RunRules, the version of the training rules, by which the jobs of earlier releases are recognized and
+// runrules.go has the version of the training rules, by which the jobs of earlier releases are recognized and
 // migrated (docs/adr/0050-one-implementation.md). Package kind lists the model kinds and training methods.
 package job
 

@@ -86,7 +86,7 @@ type Manifest struct {
 	// for formats without names.
 	Names []string `json:",omitempty"`
 	// TableColumns are the columns of training files that name them, in their order and including unused ones. A vector
-	// is one column. They are nil for very wide tables, and without compat.ColumnsByName.
+	// is one column. They are nil for very wide tables, and may be for jobs of earlier releases.
 	TableColumns []string `json:",omitempty"`
 	// Classes are the names of the labels 0, 1, …, nil where labels are numbers or where
 	// Transform has their names.

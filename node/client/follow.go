@@ -128,7 +128,7 @@ func (f *jobFollower) watch(ctx context.Context) (*parleyv1.Outcome, error) {
 		f.status = m.GetStatus()
 		f.watcher.Status(f.status)
 		if m.GetOutcome() != nil {
-			return upgradeLegacyOutcome(m.GetOutcome()), nil
+			return m.GetOutcome(), nil
 		}
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"parley/datashard/format/npz"
 	"parley/internal/artifact"
 	"parley/internal/feature"
-	"parley/internal/job/compat"
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/basis"
@@ -215,10 +214,7 @@ func numberOf(f feature.Fitted, rules *feature.CellRules) numberFeature {
 	}
 	if f.Far > 0 {
 		// The bound is the distance of a value in the data, whose logarithm may differ in the last bit elsewhere.
-		center, far := 0.0, float64(f.Far*(1-1e-12))
-		if rules.Version.Has(compat.OutliersFromMean) {
-			center = f.Mean
-		}
+		center, far := f.OutlierCenter(), float64(f.Far*(1-1e-12))
 		n.Usual = &[2]float64{center - far, center + far}
 	}
 	// An infinity that the feature does not take makes a bad row, so its stand-in does not matter.

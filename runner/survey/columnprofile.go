@@ -7,7 +7,6 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/feature"
 	"parley/internal/feature/fitting"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
@@ -44,7 +43,7 @@ func (c *columnAccumulator) decide() coltype.CategoryStats {
 	}
 	names.Distinct, _ = c.counter.distinct()
 	names.RowNumbers = c.numbersRows(c.profile.Numbers) && c.profile.Values() == c.profile.Numbers
-	names.IDName = coltype.IsIDName(c.name, feature.Rules)
+	names.IDName = coltype.IsIDName(c.name)
 	names.CodeName = coltype.IsCodeName(c.name)
 	names.RatioName = coltype.IsRatioName(c.name)
 	names.DurationName = coltype.IsDurationName(c.name)

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/feature"
 	"parley/internal/parse/coltype"
 )
 
@@ -76,7 +75,7 @@ func (c *Column) isMeasurement(largest float64) bool {
 	case Category:
 		return c.Numbers != nil && !c.isLevels && (c.Numbers.Min == 0 || c.Missing > 0) && c.Numbers.Max <= 2*largest
 	case Integer:
-		return !c.isRowNumber() && !(c.Distinct == c.Values && coltype.IsIDName(c.Name, feature.Rules))
+		return !c.isRowNumber() && !(c.Distinct == c.Values && coltype.IsIDName(c.Name))
 	}
 	return c.Type == Number
 }

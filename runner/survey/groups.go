@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"parley/internal/diagnostics/related"
-	"parley/internal/feature"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
@@ -78,7 +77,7 @@ func (d *jobDraft) maySplitBy(c *Column) bool {
 // but the rows may drift with it. That excludes columns that are declared as ids or row numbers by their names.
 func (c *Column) mayCountPeriods() bool {
 	return c.Type == ID && c.sample.numbers != nil && checkColumnName(c.Name) == "" &&
-		!coltype.IsIDName(c.Name, feature.Rules) && !rowNumberName.MatchString(plainName(c.Name))
+		!coltype.IsIDName(c.Name) && !rowNumberName.MatchString(plainName(c.Name))
 }
 
 // relatedSample returns some columns in the sampled rows that have a label.

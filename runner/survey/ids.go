@@ -8,7 +8,6 @@ import (
 	"parley/datashard"
 	"parley/datashard/excerpt"
 	"parley/internal/diagnostics/related"
-	"parley/internal/feature"
 	"parley/internal/feature/fitting"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
@@ -22,7 +21,7 @@ import (
 // needsIDTest reports whether a column has too many values for the samples to show what it is worth. One that looks
 // unique is only tested if it is named like an id, since the runs of an excerpt can miss the repeats of a panel.
 func (s *Survey) needsIDTest(c *Column) bool {
-	recurs := c.Type == Category || c.Type == ID && s.IsSample() && coltype.IsIDName(c.Name, feature.Rules)
+	recurs := c.Type == Category || c.Type == ID && s.IsSample() && coltype.IsIDName(c.Name)
 	if !recurs || c.Distinct <= maxDistinct || c.reading != cell.AsCategory || checkColumnName(c.Name) != "" {
 		return false
 	}

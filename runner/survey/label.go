@@ -102,7 +102,7 @@ func (c *Column) isTrait() bool {
 	rareClasses := c.Type == Category && c.Distinct > fewClasses && 5*c.Distinct > c.Values
 	words := wordsOf(c.Name)
 	numbered := c.Distinct > fewClasses && len(words) > 0 && slices.Contains(serialWords, words[len(words)-1])
-	return rareClasses || numbered || c.hasWord(traitWords) || coltype.IsIDName(c.Name, feature.Rules)
+	return rareClasses || numbered || c.hasWord(traitWords) || coltype.IsIDName(c.Name)
 }
 
 // SetLabel makes a column the label, in place of the guess. The error is Invalid.

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
@@ -67,7 +66,7 @@ func (s *Survey) findQuantities() {
 
 // namesRows reports whether a column is a row counter by its values and by its name, or by a name that leaves no doubt.
 func (c *Column) namesRows() bool {
-	named := coltype.IsIDName(c.Name, feature.Rules) || mayNumberRows.MatchString(c.Name) || c.hasWord(serialWords)
+	named := coltype.IsIDName(c.Name) || mayNumberRows.MatchString(c.Name) || c.hasWord(serialWords)
 	return c.Type == ID && c.reading.IsNumber() && named || rowNumberName.MatchString(plainName(c.Name)) || c.Name == ""
 }
 

@@ -3,7 +3,6 @@ package survey
 import (
 	"math"
 
-	"parley/internal/feature"
 	"parley/internal/numeric/stats"
 	"parley/internal/parse/coltype"
 	"parley/internal/parse/decimal"
@@ -60,7 +59,7 @@ func (c *columnAccumulator) isQuantity(w *wideTable) bool {
 			fractions++
 		}
 	}
-	named := namesTime(c.name) || coltype.IsIDName(c.name, feature.Rules) || coltype.IsCodeName(c.name)
+	named := namesTime(c.name) || coltype.IsIDName(c.name) || coltype.IsCodeName(c.name)
 	if named || c.rising || 10*numbers < 9*leastEntries {
 		return false
 	}

@@ -9,7 +9,6 @@ import (
 	"parley/datashard/format/compression"
 	"parley/datashard/format/jsonl"
 	"parley/datashard/rawfile"
-	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/internal/plan"
@@ -30,9 +29,9 @@ var unreadKinds = map[jsonl.SkipReason]cell.Reading{
 }
 
 // InfersFields reports whether the columns of jsonl data are inferred from all lines, including the elements of arrays.
-// Under older data rules they come from the beginning of each file only.
+// Otherwise they come from the beginning of each file only.
 func (hr *Reader) InfersFields() bool {
-	return hr.Stored.Name == "jsonl" && hr.Policy.Rules().Has(compat.AllJSONFields)
+	return hr.Stored.Name == "jsonl" && !hr.Policy.Options().FirstJSONFields
 }
 
 // readFirstFields finds the fields in the beginning of a jsonl file.

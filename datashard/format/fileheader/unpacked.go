@@ -9,7 +9,6 @@ import (
 	"parley/datashard/format"
 	"parley/datashard/format/columnar"
 	"parley/datashard/format/vectorcell"
-	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
@@ -80,7 +79,7 @@ func (hr *Reader) DescribeColumns(schema columnar.Schema) Unpacked {
 		if cells.Has(f.Name) {
 			u.Kinds[f.Name] = string(cell.Undecided)
 		}
-		if f.Categorical && columnar.KindOf(f) == cell.AsNumber && hr.Policy.Rules().Has(compat.TypedCategories) {
+		if f.Categorical && columnar.KindOf(f) == cell.AsNumber && !hr.Policy.Options().NumericLevels {
 			u.Kinds[f.Name] = string(cell.AsCategory)
 		}
 		if f.Categorical {

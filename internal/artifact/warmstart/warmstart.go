@@ -19,7 +19,7 @@ import (
 	"parley/internal/diagnostics/drift"
 	"parley/internal/feature"
 	"parley/internal/job"
-	"parley/internal/job/compat"
+	"parley/internal/migrate"
 	"parley/internal/param"
 )
 
@@ -128,7 +128,7 @@ func adopt(m *artifact.Model, j *job.Job) error {
 			return param.Errorf(param.Invalid, "%s was trained with a different %s, so its columns differ: use the same setting, or another model", name, x.key)
 		}
 	}
-	if len(is.Read) == 0 || was.Rules.Has(compat.TypeInference) { // version 1 has no data.read
+	if len(is.Read) == 0 || !migrate.Options(was.Rules).Untyped { // such a model cannot follow data.read
 		is.Rules = was.Rules // other rules would give different columns
 	}
 	return checkFeatures(name.String(), was.Features, is.Features)

@@ -8,8 +8,8 @@ import (
 	"parley/internal/feature"
 	"parley/internal/feature/fitting"
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/linalg/buffer"
+	"parley/internal/migrate"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/parse/coltype"
@@ -81,7 +81,7 @@ func nameLabels(m, like *plan.Manifest, given *job.Label) error {
 	}
 	classes := coltype.NewSpellings(slices.Collect(maps.Keys(values)))
 	classes.KeepsCase = given != nil && given.Case == coltype.KeepCase
-	if like.Rules.Has(compat.LabelSpellings) {
+	if !migrate.Options(like.Rules).ExactLabels {
 		m.Labels = mergeSpellings(m.Labels, classes)
 	}
 	for i := range m.Labels {

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/murmur3"
 	"golang.org/x/text/unicode/norm"
 
-	"parley/internal/feature"
 	"parley/internal/feature/fitting"
 	"parley/internal/linalg"
 	"parley/internal/parse/cell"
@@ -47,7 +46,7 @@ type SplitKeys struct {
 
 // NewSplitKeys returns the keys of a split of data with these settings.
 func NewSplitKeys(s *fitting.Spec, folds *plan.Folds) *SplitKeys {
-	codes := cell.MissingNumbers(s.Missing, feature.Rules)
+	codes := cell.MissingNumbers(s.Missing)
 	return &SplitKeys{folds: folds, reading: cell.Reading(folds.Reading), markers: s.Missing, codes: codes, tolerant: s.Tolerant}
 }
 

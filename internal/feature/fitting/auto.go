@@ -209,14 +209,10 @@ func (a *inferredColumnStats) finish(t *transformBuilder, name string, r cell.Re
 		spec.Standardize = true
 	case p.spec.Decomposition != nil && a.countBooleans(): // finishDecomposition fits it
 		spec.Binary = true
-	case t.Config.HashBits == 0 && a.values.full && t.Config.Rules.Has(compat.IDNames) &&
-		coltype.IsIDName(name, t.Config.Rules):
+	case t.Config.HashBits == 0 && a.values.full && isIDName(name, t.Config.Rules):
 		return nil // the id column gets no feature, and Fit.Dropped warns of that
 	case t.Config.HashBits == 0 && a.values.full:
-		bound := fmt.Sprintf("%d distinct categories", a.values.limit)
-		if t.Config.Rules.Has(compat.LargeDictionaries) {
-			bound += fmt.Sprintf(", or %d MiB of them", maxAutoBytes>>20)
-		}
+		bound := fmt.Sprintf("%d distinct categories, or %d MiB of them", a.values.limit, maxAutoBytes>>20)
 		return param.Errorf(param.Invalid, "data.features: column %s has more than %s: set data.hash, or leave it out with {ignore: %s}", name, bound, name)
 	default:
 		if t.Config.HashBits == 0 {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/murmur3"
 
-	"parley/internal/job/compat"
 	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
 	"parley/internal/param"
@@ -134,8 +133,6 @@ func (cf *columnFit) code(c *stats.Codec) {
 		cf.stats[i].code(c)
 		if len(cf.plan.config.Unreadable) > 0 {
 			c.Counts(&cf.stats[i].unreadable)
-		}
-		if len(cf.plan.config.Unreadable) > 0 && cf.plan.config.Rules.Has(compat.Markers) {
 			cf.stats[i].markers.code(c)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"math"
 
 	"parley/internal/feature"
-	"parley/internal/job/compat"
 	"parley/internal/numeric/stats"
 	"parley/internal/parse/coltype"
 )
@@ -80,7 +79,7 @@ func (cf *columnFit) countNumbers(in *batchCounter) {
 // countTimes updates the statistics of the columns that were parsed as datetimes.
 func (cf *columnFit) countTimes(in *batchCounter) {
 	for i := range cf.stats {
-		if in.ParsedAsTimes(i) && cf.binding.Rules.Has(compat.TimeZones) {
+		if in.ParsedAsTimes(i) && !cf.binding.Options.IgnoresZones {
 			cf.stats[i].times.add(in, i)
 		}
 	}

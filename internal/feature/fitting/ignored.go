@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"parley/internal/feature"
-	"parley/internal/job/compat"
 	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
 	"parley/internal/param"
@@ -107,7 +106,7 @@ func (f *Fit) Revised(t *feature.Transform) []coltype.Decision {
 	}
 	notes := map[string]*feature.State{}
 	for i, spec := range def.Config.Features {
-		if spec.Kind == feature.NumericKind && !spec.IsFlag() && def.Config.Rules.Has(compat.ConstantColumns) {
+		if spec.Kind == feature.NumericKind && !spec.IsFlag() {
 			notes[spec.Column] = &def.States[i]
 		}
 	}
@@ -156,8 +155,7 @@ func reviseDecision(b *feature.State, d *coltype.Decision, m *stats.ExactMoments
 // tooMany returns the inferred columns that have more categories than a Fit counts.
 func (f *Fit) tooMany() (columns []string) {
 	for i, name := range f.plan.config.Auto {
-		if f.features.auto[i].values.full && f.plan.config.Rules.Has(compat.TypeInference) &&
-			f.reading(name) == cell.AsCategory {
+		if f.features.auto[i].values.full && f.reading(name) == cell.AsCategory {
 			columns = append(columns, name)
 		}
 	}

@@ -195,7 +195,7 @@ func (f *Fit) categoryStatsOf(column, auto int) coltype.CategoryStats {
 		n.Bytes, n.Words = 0, 0
 	}
 	n.RowNumbers = f.columns.profiles[column].Fractions+f.columns.profiles[column].Others == 0 && f.numbersRows(column)
-	n.IDName = f.plan.config.Rules.Has(compat.IDNames) && coltype.IsIDName(f.plan.names[column], f.plan.config.Rules)
+	n.IDName = isIDName(f.plan.names[column], f.plan.config.Rules)
 	n.CodeName = f.plan.config.Rules.Has(compat.CodeNames) && coltype.IsCodeName(f.plan.names[column])
 	if f.plan.spec.Decomposition.mayCountTerm(&f.features.auto[auto].moments) {
 		n.IDName, n.CodeName = false, false
@@ -203,6 +203,14 @@ func (f *Fit) categoryStatsOf(column, auto int) coltype.CategoryStats {
 	n.RatioName = f.columns.profiles[column].Clocks > 0 && coltype.IsRatioName(f.plan.names[column])
 	n.DurationName = f.columns.profiles[column].Durations > 0 && coltype.IsDurationName(f.plan.names[column])
 	return n
+}
+
+// isIDName reports whether some rules take a column for ids by its name.
+func isIDName(name string, rules compat.DataRules) bool {
+	if rules.Has(compat.StrictIDNames) {
+		return coltype.IsIDName(name)
+	}
+	return rules.Has(compat.IDNames) && coltype.HasIDWord(name)
 }
 
 // Readings returns the type and notation of each column for which the job or the rows so far determine them.

@@ -14,7 +14,7 @@ func (t *transformBuilder) finishInfinities() {
 	for i, spec := range slices.Clone(t.Config.Features) {
 		for _, sign := range []int{-1, 1} {
 			if spec.Kind != feature.NumericKind || spec.IsFlag() ||
-				!spec.TakesInfinity(sign, t.Config.Read[spec.Column], t.Config.Rules) {
+				!spec.TakesInfinity(sign, t.Config.Read[spec.Column], t.fit.binding.Options) {
 				continue
 			}
 			b, end := &t.States[i], bit(float64(sign)*spec.Scale > 0)

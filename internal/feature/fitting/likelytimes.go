@@ -37,5 +37,5 @@ func (f *Fit) ConfirmsTimes() bool {
 func (cf *columnFit) typeNeedsStatistics(name string) bool {
 	p := &cf.profiles[cf.plan.index.Of(name)]
 	return p.Clocks+p.Periods+p.Durations > 0 || p.Limits(cell.Undecided) != cell.Undecided ||
-		p.Numbers > 0 && (p.Values() > p.Numbers || coltype.IsIDName(name, cf.plan.config.Rules) || coltype.IsCodeName(name))
+		p.Numbers > 0 && (p.Values() > p.Numbers || coltype.HasIDWord(name) || coltype.IsCodeName(name))
 }

@@ -26,7 +26,7 @@ type Plan struct {
 	unique  string         // data.quality.unique
 	minRows int64          // data.quality.min_rows
 	warm    warmStart
-	crossed map[string]bool // the names in crosses, with compat.Products
+	crossed map[string]bool // the names in crosses, and whether they may be multiplied
 	ignored []string        // the columns that data.features ignores
 	tables  [][]string      // of a user's model, by dictionary
 	whyRest string          // why the remaining columns are not used

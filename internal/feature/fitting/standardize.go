@@ -26,8 +26,9 @@ func fitMoments(b *feature.State, m stats.ExactMoments, standardize bool, rules 
 		b.Deviation = 1
 	}
 	b.Far = 0
+	b.FromZero = !rules.Has(compat.OutliersFromMean)
 	for i, x := range outliers {
-		if d := min(b.Distance(x, rules), math.MaxFloat32); i == 0 || d < b.Far {
+		if d := min(b.Distance(x), math.MaxFloat32); i == 0 || d < b.Far {
 			b.Far = d
 		}
 	}
@@ -53,7 +54,7 @@ func fitOpenRange(b *feature.State, m *stats.ExactMoments, anyScale bool) {
 // widenRange widens Range to the numbers of some rows, except for outliers.
 func widenRange(b *feature.State, m *stats.ExactMoments, rules compat.DataRules) {
 	all := slices.Concat(b.Range, m.Extremes.Low, m.Extremes.High)
-	all = slices.DeleteFunc(all, func(x float64) bool { return !b.UsesValue(x, rules) })
+	all = slices.DeleteFunc(all, func(x float64) bool { return !b.UsesValue(x) })
 	if rules.Has(compat.FeatureRanges) && len(all) > 0 {
 		b.Range = []float64{slices.Min(all), slices.Max(all)}
 	}

@@ -106,7 +106,7 @@ func TestFeaturesDoNotDependOnUnits(t *testing.T) {
 // TestOutliersOfRules3: jobs and models of before measure outliers from 0.
 func TestOutliersOfRules3(t *testing.T) {
 	d := numbersOf(1, 2, 3, -5000)
-	if b := d.transform(t, Spec{Rules: 3}).Definition().States[0]; b.Mean != 2 || b.Far != 5000 || !b.UsesValue(-4999, 3) || b.UsesValue(5000, 3) {
+	if b := d.transform(t, Spec{Rules: 3}).Definition().States[0]; b.Mean != 2 || b.Far != 5000 || !b.UsesValue(-4999) || b.UsesValue(5000) {
 		t.Errorf("the block is %+v", b)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"parley/internal/feature"
-	"parley/internal/job/compat"
 	"parley/internal/numeric/stats"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
@@ -124,7 +123,7 @@ func (f *Fit) AmbiguousNumbers(given map[string]cell.Reading) []param.Warning {
 			names = append(names, name)
 		}
 	}
-	if names == nil || !f.plan.config.Rules.Has(compat.SharedNotation) {
+	if names == nil {
 		return nil
 	}
 	return []param.Warning{param.Warningf("ambiguous_numbers",

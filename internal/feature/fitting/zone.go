@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"parley/internal/feature"
-	"parley/internal/job/compat"
 	"parley/internal/numeric/stats"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/zone"
@@ -107,13 +106,13 @@ func (f *timeRangeStats) code(c *stats.Codec) {
 	f.excluded = uint64(c.Count(int64(f.excluded)))
 }
 
-// earlierZones returns the time zones of a warm start's earlier model, whose weights are for those local hours. Without
-// compat.TimeZones, it read typed datetimes in UTC.
+// earlierZones returns the time zones of a warm start's earlier model, whose weights are for those local hours. If it
+// ignores zones, it has read typed datetimes in UTC.
 func (c *planCompiler) earlierZones(earlier *feature.Config) (zones map[string][]string) {
 	for _, name := range earlier.Needs() {
 		if known := earlier.Zones[name]; known != nil {
 			zones = with(zones, name, known)
-		} else if !earlier.Rules.Has(compat.TimeZones) && c.spec.Kinds[name] == cell.AsTime {
+		} else if earlier.ParseOptions().IgnoresZones && c.spec.Kinds[name] == cell.AsTime {
 			zones = with(zones, name, []string{zone.Fixed(0)})
 		}
 	}

@@ -1,6 +1,8 @@
-// Package compat names the behaviors that differ between the versions of data.rules. Saved models and interrupted
-// jobs keep the version that they began with, so code asks rules.Has(behavior), and never compares a version with a
-// number. To change a behavior, raise job.Rules, and add a constant with that value.
+// Package compat names the behaviors in which the fitters of releases up to 0.7.0 differ. Their checkpoints have no
+// transform, so that a job is resumed by fitting its data again, exactly as its release did.
+//
+// The list is frozen. Later checkpoints have their transform, so a change to fitting needs no entry here. A change to how
+// a saved transform reads cells gets an option in package migrate.
 package compat
 
 // DataRules is a version of the rules by which columns become features: data.rules of a job, and the version of its

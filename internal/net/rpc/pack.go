@@ -8,6 +8,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"parley/internal/migrate"
 	"parley/internal/param"
 	"parley/internal/process/panics"
 )
@@ -50,8 +51,9 @@ func Compress(data []byte) []byte {
 
 // Decompress is the inverse of Compress, and also reads front-coded text. The error is Invalid.
 func Decompress(frame []byte) ([]byte, error) {
-	if rest, isFrontCoded := bytes.CutPrefix(frame, []byte(frontCodedMagic)); isFrontCoded {
-		return decompressSorted(rest)
+	if rest, isFrontCoded := bytes.CutPrefix(frame, []byte(migrate.FrontCodedMagic)); isFrontCoded {
+		text, err := migrate.FrontCoded(rest, maxPacked)
+		return text, unpackError(err)
 	}
 	data, err := unpacker().DecodeAll(frame, nil)
 	return data, unpackError(err)

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"fmt"
 	"reflect"
+	"slices"
 	"testing"
 
+	"parley/internal/migrate"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -14,8 +16,7 @@ import (
 func TestPackManifest(t *testing.T) {
 	want := plan.Manifest{Rows: 3, Names: []string{"a"}, Transform: fmt.Appendf(nil, `{"terms":"%s"}`, bytes.Repeat([]byte("x"), largeBytes))}
 	data := PackManifest(&want)
-	_, others, _ := cutManifest(data)
-	for form, packed := range map[string][]byte{"plain": Pack(&want), "separate": data, "front coded": joinManifest(CompressSorted(want.Transform), others)} {
+	for form, packed := range map[string][]byte{"plain": Pack(&want), "separate": data} {
 		if got, err := UnpackManifest(packed); err != nil || !reflect.DeepEqual(*got, want) {
 			t.Errorf("%s: the manifest differs; error %v", form, err)
 		}
@@ -28,6 +29,16 @@ func TestPackManifest(t *testing.T) {
 		if _, err := UnpackManifest(data[:n]); param.KindOf(err) != param.Invalid {
 			t.Fatalf("cut to %d of %d bytes: %v", n, len(data), err)
 		}
+	}
+}
+
+func TestFrontCodedTransform(t *testing.T) {
+	const want = `["ab","ac"]`
+	frame := Compress([]byte("\x00[\"ab\x00ac\"]"))
+	coded := slices.Concat([]byte(migrate.FrontCodedMagic), []byte{byte(len(want)), byte(len(frame))}, frame)
+	_, others, _ := cutManifest(PackManifest(&plan.Manifest{Rows: 3, Transform: bytes.Repeat([]byte("1"), largeBytes)}))
+	if got, err := UnpackManifest(joinManifest(coded, others)); err != nil || string(got.Transform) != want {
+		t.Errorf("manifest %+v, error %v", got, err)
 	}
 }
 

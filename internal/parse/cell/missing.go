@@ -4,7 +4,6 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/job/compat"
 	"parley/internal/parse/decimal"
 )
 
@@ -38,10 +37,10 @@ func SpellsMissing(text []byte) bool { return MissingSpelling(text) >= 0 }
 
 // MissingNumbers returns the numbers among the markers of data.missing. They match by value, so -999 is also -999.0
 // and -9.99e2. Fractions and huge numbers are listed rounded to float32 too, for columns of that type.
-func MissingNumbers(markers []string, rules compat.DataRules) (all []float64) {
+func MissingNumbers(markers []string) (all []float64) {
 	for _, text := range markers {
 		x, ok := decimal.Float64([]byte(text))
-		if !ok || IsPadded([]byte(text)) || !rules.Has(compat.MissingByValue) {
+		if !ok || IsPadded([]byte(text)) {
 			continue
 		}
 		all = append(all, x)

@@ -50,7 +50,7 @@ const (
 	NoUnit Unit = iota
 	Percent
 	FirstCurrency
-	// legacyUnits is the number of symbols without compat.MoreNotations.
+	// legacyUnits is the number of symbols under Options.FewNotations.
 	legacyUnits = 12
 )
 
@@ -198,8 +198,8 @@ func appendFraction(dst, text []byte) ([]byte, bool) {
 	return append(dst, text...), leadingDigits(text) == len(text) && len(dst)+len(text) > 1
 }
 
-// ParseAmount is ParseFormattedNumber with the notations of compat.MoreNotations, unless legacy is set: more currencies, and
-// other ways to write a minus.
+// ParseAmount is ParseFormattedNumber with more currencies, and other ways to write a minus. legacy, which is
+// Options.FewNotations, leaves these out.
 func ParseAmount(text []byte, comma, legacy bool) (float64, Unit, bool) {
 	x, s, ok := ParseFormattedNumber(text, comma)
 	if legacy {

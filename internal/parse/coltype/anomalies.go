@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/job/compat"
 	"parley/internal/numeric/stats"
 	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
@@ -107,9 +106,6 @@ func formatCode(x float64) string {
 
 // SuspectedMissingCodes returns the likely missing value codes, as a list for data.missing, and how many rows have one.
 func (p *Profile) SuspectedMissingCodes() (values string, rows int64) {
-	if !p.has(compat.MoreNotations) {
-		return "", 0
-	}
 	codes := p.missingCodes()
 	slices.SortFunc(codes, func(a, b stats.ValueCount) int { return cmp.Compare(a.Value, b.Value) })
 	var quoted []string

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/job"
 	"parley/internal/parse/cell"
 )
 
@@ -112,13 +111,13 @@ func TestKeys(t *testing.T) {
 		for i := range 200 {
 			p.Add([]byte(strconv.Itoa(1+i%40)), 1)
 		}
-		if got := p.Decide(cell.Undecided, CategoryStats{IDName: IsIDName(name, job.Rules)}); got != want {
+		if got := p.Decide(cell.Undecided, CategoryStats{IDName: IsIDName(name)}); got != want {
 			t.Errorf("%s: %s, want %s", name, got, want)
 		}
-		if got := p.Decide(cell.Undecided, CategoryStats{IDName: IsIDName(name, job.Rules), RowNumbers: true}); got != cell.AsNumber {
+		if got := p.Decide(cell.Undecided, CategoryStats{IDName: IsIDName(name), RowNumbers: true}); got != cell.AsNumber {
 			t.Errorf("%s counts the rows: %s", name, got)
 		}
-		if got := p.Decide(cell.AsNumber, CategoryStats{IDName: IsIDName(name, job.Rules)}); got != cell.AsNumber {
+		if got := p.Decide(cell.AsNumber, CategoryStats{IDName: IsIDName(name)}); got != cell.AsNumber {
 			t.Errorf("%s is a number in its file: %s", name, got)
 		}
 	}
@@ -126,12 +125,12 @@ func TestKeys(t *testing.T) {
 
 func TestMeasuresAreNoKeys(t *testing.T) {
 	for _, name := range []string{"price_index", "row_count", "AMOUNT_PAID", "IDLE_SECONDS", "key_length"} {
-		if IsIDName(name, job.Rules) || !IsIDName(name, 3) {
-			t.Errorf("%s is a key: %v, and under rules 3: %v", name, IsIDName(name, job.Rules), IsIDName(name, 3))
+		if IsIDName(name) || !HasIDWord(name) {
+			t.Errorf("%s is a key: %v, and under rules 3: %v", name, IsIDName(name), HasIDWord(name))
 		}
 	}
 	for _, name := range []string{"index", "user_index", "customer_key", "MOVIEID", "IDpol"} {
-		if !IsIDName(name, job.Rules) {
+		if !IsIDName(name) {
 			t.Errorf("%s is no key", name)
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 )
@@ -116,7 +115,7 @@ func (p *Profile) why(column string, kind, r cell.Reading, names CategoryStats) 
 		return fmt.Sprintf("numbers with leading zeros are treated as codes: if it is numeric, set %s", set(cell.AsNumber))
 	case IsText(names, values):
 		return fmt.Sprintf("its values are text documents, and nearly all are distinct: for text features, set data.text={field: %s}", column)
-	case p.has(compat.MoreNotations) && 2*p.Numbers <= values && 2*(p.Numbers+max(p.Point, p.Comma)) > values:
+	case 2*p.Numbers <= values && 2*(p.Numbers+max(p.Point, p.Comma)) > values:
 		return fmt.Sprintf("most values are numbers with separators or a currency, but in mixed formats: if it is numeric, set %s or %s",
 			set(cell.PointNumber), set(cell.CommaNumber))
 	case 2*p.Numbers > values:

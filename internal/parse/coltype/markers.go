@@ -139,5 +139,5 @@ func WhyMarked(column string, cells int64, markers map[string]int64) string {
 
 // MayHideMeasurements reports whether a good part of a categorical column is many different numbers with fractions.
 func (p *Profile) MayHideMeasurements() bool {
-	return p.has(compat.Markers) && p.hasManyNumbers() && 2*p.Fractions > p.Numbers && p.Numbers*strayShare > p.Values()
+	return p.hasManyNumbers() && 2*p.Fractions > p.Numbers && p.Numbers*strayShare > p.Values()
 }

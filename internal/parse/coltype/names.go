@@ -4,8 +4,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"parley/internal/job/compat"
 )
 
 // entityNames are column names under which a number can only be an id.
@@ -17,15 +15,20 @@ var notIDs = []string{
 	"VALID", "INVALID", "COVID", "HYBRID", "VOID", "MEDICAID", "THYROID", "IDLE", "IDEAL", "IDF", "IDH",
 }
 
-// IsIDName reports whether a column is named like an identifier, such as user_id. With compat.StrictIDNames, measures
-// such as price_index, row_count and AMOUNT_PAID are not.
-func IsIDName(name string, rules compat.DataRules) bool {
+// IsIDName reports whether a column is named like an identifier, such as user_id. Measures such as price_index,
+// row_count and AMOUNT_PAID are not.
+func IsIDName(name string) bool { return namesID(name, true) }
+
+// HasIDWord is IsIDName, but accepts such measures too.
+func HasIDWord(name string) bool { return namesID(name, false) }
+
+func namesID(name string, strict bool) bool {
 	words := strings.FieldsFunc(name, func(r rune) bool { return r == '_' || r == '-' || r == ' ' || r == '.' })
 	if len(words) == 0 {
 		return name == ""
 	}
 	first, last := words[0], words[len(words)-1]
-	byChance := func(word string) bool { return rules.Has(compat.StrictIDNames) && slices.Contains(notIDs, word) }
+	byChance := func(word string) bool { return strict && slices.Contains(notIDs, word) }
 	if isEntity(name) || strings.HasSuffix(name, "Id") || strings.HasSuffix(name, "ID") && !byChance(last) ||
 		strings.HasPrefix(name, "ID") && !byChance(first) {
 		return true
@@ -35,11 +38,11 @@ func IsIDName(name string, rules compat.DataRules) bool {
 		case "id", "uid", "uuid", "guid":
 			return true
 		case "key":
-			if !rules.Has(compat.StrictIDNames) || i == len(words)-1 {
+			if !strict || i == len(words)-1 {
 				return true
 			}
 		case "index", "row":
-			if !rules.Has(compat.StrictIDNames) || len(words) == 1 || i > 0 && (isEntity(words[i-1]) || strings.EqualFold(words[i-1], "row")) {
+			if !strict || len(words) == 1 || i > 0 && (isEntity(words[i-1]) || strings.EqualFold(words[i-1], "row")) {
 				return true
 			}
 		}

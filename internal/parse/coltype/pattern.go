@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/job/compat"
 	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
 	"parley/internal/text"
@@ -17,7 +16,7 @@ import (
 // that is not read, with an example and the setting that may help. It returns "" for ordinary names and ids, and for
 // columns with so few values that categories lose nothing. values is a sorted sample of its distinct values.
 func WhyPatterned(column string, values []string) string {
-	if len(values) < MinValues || IsIDName(column, compat.DataRules(compat.StrictIDNames)) || IsCodeName(column) {
+	if len(values) < MinValues || IsIDName(column) || IsCodeName(column) {
 		return ""
 	}
 	if areHashes(values) {

@@ -39,7 +39,7 @@ var order = [][]string{
 	{"internal/linalg", "internal/usermodel/modelprocess"},
 	{"internal/rows/table", "internal/linalg/gemm", "internal/linalg/gram"},
 	{"internal/parse/cell", "internal/linalg/topk"},
-	{"internal/parse/condition"},
+	{"internal/parse/condition", "internal/migrate"},
 	{"internal/storage/partition"},
 	{"internal/numeric/stats", "internal/diagnostics/related", "internal/numeric/conformal", "internal/rows/batch", "internal/storage/record", "internal/net/exchange", "internal/storage/checkpoint", "internal/storage/source", "internal/net/pki"},
 	{"internal/rows/coded", "internal/numeric/metric", "internal/numeric/expression", "internal/net/wire"},

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"parley/internal/feature"
-	"parley/internal/job/compat"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
@@ -151,7 +150,7 @@ func (g *featureGraph) required(x string) string {
 // number returns a numeric input, with NaN for the codes of data.missing.
 func (g *featureGraph) number(column string) string {
 	x := column
-	for _, code := range cell.MissingNumbers(g.rules.Markers, feature.Rules) {
+	for _, code := range cell.MissingNumbers(g.rules.Markers) {
 		x = g.op("Where", g.op("Equal", x, code), math.NaN(), x)
 	}
 	return x
@@ -240,10 +239,7 @@ func (g *featureGraph) isImputed(f feature.Fitted) string {
 	if f.Far == 0 {
 		return g.isMissing(f)
 	}
-	x, center := g.scaled(f), 0.0
-	if g.rules.Version.Has(compat.OutliersFromMean) {
-		center = f.Mean
-	}
+	x, center := g.scaled(f), f.OutlierCenter()
 	below := g.op("Less", x, threshold(f, func(y float64) bool { return y-center > -f.Far }))
 	above := g.op("GreaterOrEqual", x, threshold(f, func(y float64) bool { return y-center >= f.Far }))
 	return g.fold("Or", []string{g.isMissing(f), below, above})

@@ -10,7 +10,6 @@ import (
 	"unicode/utf8"
 
 	"parley/internal/feature"
-	"parley/internal/job/compat"
 	"parley/internal/parse/cell"
 )
 
@@ -155,10 +154,8 @@ func (q *query) value(f feature.Fitted, x term) term {
 	switch {
 	case f.Constant:
 		imputed = term{text: "true"}
-	case f.Far > 0 && q.rules.Version.Has(compat.OutliersFromMean):
-		imputed = sqlf("%s OR abs(%s - %s) >= %s", imputed, x, number(f.Mean), number(f.Far))
 	case f.Far > 0:
-		imputed = sqlf("%s OR abs(%s) >= %s", imputed, x, number(f.Far))
+		imputed = sqlf("%s OR abs(%s - %s) >= %s", imputed, x, number(f.OutlierCenter()), number(f.Far))
 	}
 	v = q.rounded(sqlf("CASE WHEN %s THEN %s ELSE %s END", imputed, mean, v))
 	q.reject(sqlf("%s IS NULL", v))
@@ -211,7 +208,7 @@ func (q *query) parts(f feature.Fitted, all []feature.Fitted, known func(part in
 			parts[i] = q.timePart(p.Column, p.Time)
 		default:
 			parts[i] = q.usualName(q.name(p.Column, known(i)))
-			if q.hashed != nil && q.rules.Version.Has(compat.BooleanDigits) {
+			if q.hashed != nil && q.rules.Spelling == cell.BooleanDigits {
 				parts[i] = q.booleanDigit(parts[i])
 			}
 			var cases []term
@@ -251,7 +248,7 @@ func (q *query) name(column string, known []string) term {
 		}
 		text = q.let(written)
 	}
-	if q.rules.Version.Has(compat.UnicodeNFC) && (q.hashed != nil || slices.ContainsFunc(known, func(s string) bool { return utf8.RuneCountInString(s) != len(s) })) {
+	if !q.rules.Unnormalized && (q.hashed != nil || slices.ContainsFunc(known, func(s string) bool { return utf8.RuneCountInString(s) != len(s) })) {
 		text = q.let(sqlf(q.normalize, text))
 	}
 	return text
@@ -291,10 +288,10 @@ func isTypedTime(name string) bool {
 
 // usualName spells booleans and whole numbers as the parts of a crossed feature have them.
 func (q *query) usualName(name term) term {
-	switch {
-	case q.rules.Version.Has(compat.LowerCaseBooleans):
+	switch q.rules.Spelling {
+	case cell.BooleanDigits, cell.Normalized:
 		return q.let(sqlf("CASE WHEN lower(%s) IN ('true', 'false') THEN lower(%[1]s) ELSE %s END", name, q.replace(name, `^(-?[0-9]+)[.]0+$`, `\1`)))
-	case q.rules.Version.Has(compat.CanonicalCategories):
+	case cell.PointZero:
 		return q.replace(name, `^(-?[0-9]+)[.]0$`, `\1`)
 	}
 	return name
