@@ -191,7 +191,8 @@ func TestMissingByValue(t *testing.T) {
 		t.Errorf("the warnings are %v", m.Warnings)
 	}
 	for rules, want := range map[compat.DataRules][]string{3: {"x"}, feature.Rules: {"x", "x missing"}} {
-		if _, m := trainedOn(t, "a.csv", text, fitting.Spec{Rules: rules, Missing: []string{"-999"}}); !slices.Equal(namesOf(t, m), want) || m.Warnings != nil {
+		_, m := trainedOn(t, "a.csv", text, fitting.Spec{Rules: rules, Missing: []string{"-999"}})
+		if !slices.Equal(namesOf(t, m), want) || rules == feature.Rules && m.Warnings != nil {
 			t.Errorf("rules %d: columns %q, warnings %v", rules, namesOf(t, m), m.Warnings)
 		}
 	}

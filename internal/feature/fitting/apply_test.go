@@ -163,7 +163,7 @@ func TestLabels(t *testing.T) {
 		{"numbers", job.Label{}, nil, []string{"1", "-2.5", "1e3", "-0"}, []float32{1, -2.5, 1000, 0}, nil},
 		{"too large", job.Label{}, nil, []string{"1", "1e39"}, []float32{1, 0}, []string{"1 label: label 1e39 is beyond the range of 32-bit floats"}},
 		{"missing", job.Label{}, nil, []string{"1", ""}, []float32{1, 0}, []string{"1 label: label y is missing"}},
-		{"above", job.Label{Above: &above}, nil, []string{"15", "15.001", "late", "16"}, []float32{0, 1, 0, 1}, []string{`2 label: label "late" is not a number: write it in plain decimal digits`}},
+		{"above", job.Label{Above: &above}, nil, []string{"15", "15.001", "late", "16"}, []float32{0, 1, 0, 1}, []string{`2 label: label "late" is not a number: correct it, or add it to data.missing if it marks a missing value`}},
 		{"map", job.Label{Map: map[string]float64{"no": 0, "yes": 2}}, nil, []string{"yes", "no", "perhaps"}, []float32{2, 0, 0},
 			[]string{`2 label: label "perhaps" is not in data.label.map: add it, or * for all others`}},
 		{"map with a rest", job.Label{Map: map[string]float64{"no": 0, "*": 1}}, nil, []string{"yes", "no"}, []float32{1, 0}, nil},
@@ -242,12 +242,12 @@ func TestBadRowsSayWhy(t *testing.T) {
 	want := []string{
 		"1 weight: weight w is -1: it must be at least 0: to leave such rows out, filter with 'data.train.where=w >= 0' or --where",
 		"2 exposure: exposure e is 0: it must be above 0", "3 exposure: exposure e is missing",
-		`4 weight: w "x" is not a number: write it in plain decimal digits`,
-		"5 missing: x is missing: fill it in, or set missing: mean for the feature", `6 number: x "ten" is not a number: write it in plain decimal digits`,
+		`4 weight: w "x" is not a number: correct it, or add it to data.missing if it marks a missing value`,
+		"5 missing: x is missing: fill it in, or set missing: mean for the feature", `6 number: x "ten" is not a number: correct it, or add it to data.missing if it marks a missing value`,
 		"7 number: x 1e40 is beyond the range of 32-bit floats", "8 number: l 0 is outside the domain of log: it must be above 0", "9 number: p -1 is outside the domain of log1p: it must be above -1",
 		`10 time: t "yesterday" is not a time: write it as 2001-01-31 07:05 or 2001-01-31T07:05:09Z, or as 10 digits of seconds since 1970`,
-		"11 range: r 11 is not between 0 and 10, as data.quality.range requires", `12 number: r "lots" is not a number: write it in plain decimal digits`,
-		"14 weight: w 1e39 is beyond the range of 32-bit floats", `15 number: x "nan" is not a number: if it marks a missing value, add it to data.missing`,
+		"11 range: r 11 is not between 0 and 10, as data.quality.range requires", `12 number: r "lots" is not a number: correct it, or add it to data.missing if it marks a missing value`,
+		"14 weight: w 1e39 is beyond the range of 32-bit floats", `15 number: x "nan" is not a number: correct it, or add it to data.missing if it marks a missing value`,
 	}
 	same(t, reasons(bad), want)
 	same(t, f.Summary().Bad, []BadRowCount{{"exposure", 2}, {"missing", 1}, {"number", 6}, {"range", 1}, {"time", 1}, {"weight", 3}})
@@ -273,7 +273,7 @@ func TestFinishSaysWhatCannotBe(t *testing.T) {
 		{"no numbers", parse("x,d", ",x"), Spec{Features: []job.Feature{{Category: "d"}, {Numeric: "x", Bins: 4}}}, "data.features[1].numeric: column x has no numbers"},
 		{"no rows", parse("x", "a"), Spec{Features: []job.Feature{{Numeric: "x"}}}, "there are no usable rows (1 are bad)"},
 		{"nothing left", parse("x,y", ",1"), Spec{Label: &job.Label{Column: "y"}}, "no columns are left"},
-		{"many names", many, Spec{}, "data.features: column id has more than 100000 distinct categories: set data.hash, or leave it out with {ignore: id}"},
+		{"many names", many, Spec{}, "data.features: column id has more than 100000 distinct categories, or 256 MiB of them: set data.hash, or leave it out with {ignore: id}"},
 		{"mixed labels", parse("y,c", "1,a", "x,a", "2,a"), Spec{Label: &job.Label{Column: "y"}},
 			`mixed label kinds: label 1 (line 2 of file 1) is a number, but label "x" (line 3 of file 1) is a name`},
 		{"named labels allowed", parse("y,c", "x,a"), Spec{Label: &job.Label{Column: "y"}, Quality: &job.Quality{Labels: []float64{1}}}, `data.quality.labels: the labels are strings such as "x", not numbers`},

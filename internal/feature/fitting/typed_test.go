@@ -23,7 +23,7 @@ func TestTypedColumns(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []string{`1 number: x "NaN" is not a number: if it marks a missing value, add it to data.missing`, "2 number: x 1e+60 is beyond the range of 32-bit floats"}
+	want := []string{`1 number: x "NaN" is not a number: correct it, or add it to data.missing if it marks a missing value`, "2 number: x 1e+60 is beyond the range of 32-bit floats"}
 	f, b := p.NewFit(), typedBatch()
 	f.Add(b, BatchOrigin{})
 	same(t, reasons(b.Bad), want)
