@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg/buffer"
+	"parley/internal/linalg/parallel"
 	"parley/internal/net/rpc"
 	"parley/internal/rows/dictionary"
 	"parley/internal/storage/checkpoint"
@@ -31,16 +32,18 @@ func (w *jobStorage) storeFitted(store checkpoint.Store, m *parleyv1.Commit) ([]
 		return w.fitted.files, nil
 	}
 	files := make([]checkpoint.BasePart, len(names))
-	for i, name := range names {
-		part, err := w.fetchPart(w.ctx, m.GetPass(), name)
+	const atOnce = 8 // a write mostly waits for the disk or the object store
+	err := parallel.TryAtOnce(w.ctx, len(names), atOnce, func(ctx context.Context, i int) error {
+		part, err := w.fetchPart(ctx, m.GetPass(), names[i])
 		if err != nil {
-			return nil, err
+			return err
 		}
-		files[i], err = checkpoint.WriteFitted(w.ctx, store, m.GetName().GetDir(), i, part.Bytes())
+		files[i], err = checkpoint.WriteFitted(ctx, store, m.GetName().GetDir(), i, part.Bytes())
 		runtime.KeepAlive(part)
-		if err != nil {
-			return nil, err
-		}
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
 	w.fitted = storedFitted{names, files}
 	return files, nil
