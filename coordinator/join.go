@@ -22,15 +22,12 @@ func (m *Machine) Join(now time.Time, nodes ...Member) {
 	if m.over() {
 		return
 	}
+	// The cluster may have gone back to an earlier release, which does not know what the job's settings mean.
+	if m.job.Run.Rules > job.RunRules {
+		m.fail(param.Errorf(param.Invalid, "the job was begun by a later release of Parley: resume it with that release"))
+		return
+	}
 	for _, x := range nodes {
-		// The training rules are the version of a release's arithmetic, and all nodes of a job must have the same. A
-		// node with other rules loses its roles. So do all nodes if a leader of a later release has accepted the job.
-		// OtherRules says that the node's rules differ from the coordinator's, which are job.RunRules. Run.Rules are
-		// those under which the job was accepted.
-		if x.OtherRules || m.job.Run.Rules > job.RunRules {
-			x.OtherRules = true
-			x.Trainer, x.Server = false, false
-		}
 		if needsGPU(m.job) && x.GPUs == 0 { // it may still hold ranges
 			x.Trainer = false
 		}

@@ -36,9 +36,6 @@ type Member struct {
 	GPUs int
 	// Home says that this is the coordinator's own node.
 	Home bool
-	// OtherRules says that the node runs a release whose arithmetic, division of work or messages differ from the
-	// coordinator's (job.RunRules is their version). It gets no work.
-	OtherRules bool
 	// Counters has the processor time and the network bytes of its process, as of its last heartbeat.
 	Counters Counters
 	// MemoryLimit is the number of bytes that it could use at its last heartbeat, or 0 if that is unknown.

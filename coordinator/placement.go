@@ -163,9 +163,9 @@ func (p *Placement) checkTrainers() {
 	waited := heldFor(&p.trainerless, needed && !p.members.any(able), p.now)
 	if waited > p.limits.Trainer && (!p.isEndless() || p.members.any(isTrainer)) {
 		// The servers still have the parameters, so a last checkpoint is written. The hints name the nodes that would
-		// do, were they not of another release or unreachable.
-		p.checkpoints.failAfterCheckpoint(fmt.Errorf("no trainer has been available for %v%s%s%s",
-			p.limits.Trainer, p.gpuHint(), p.upgradeHint(), p.unreachableHint()))
+		// do, had they a GPU or were they reachable.
+		p.checkpoints.failAfterCheckpoint(fmt.Errorf("no trainer has been available for %v%s%s",
+			p.limits.Trainer, p.gpuHint(), p.unreachableHint()))
 	}
 }
 

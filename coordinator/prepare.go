@@ -106,15 +106,10 @@ func (p PrepareResponse) apply(m *Machine, from *member) {
 	m.logf("failure", from.Node, "%v; it gets no workers", err)
 }
 
-// checkStart ends a job for which no server or no trainer has come. It waits longer while nodes are being upgraded
-// or restarted.
+// checkStart ends a job for which no server or no trainer has come. It waits longer after a restart of the coordinator.
 func (m *waitTracker) checkStart() {
 	if m.phase != Waiting {
 		return
-	}
-	// There is a hint while members run another release than the job needs.
-	if m.placement.upgradeHint() != "" {
-		m.lastUpgradeWait = m.now
 	}
 	// limits.Start is the wait for a job's first nodes, and limits.Trainer the wait for a replacement of its last
 	// trainer or server. m.times has when each phase began, and Scanning is the phase profiling.
@@ -126,12 +121,8 @@ func (m *waitTracker) checkStart() {
 	if m.isEndless() && (begun || restarted) {
 		return
 	}
-	if !m.lastUpgradeWait.IsZero() || restarted {
+	if restarted {
 		limit = m.limits.Trainer
-	}
-	// A job submitted before a rolling upgrade waits until the upgrade ends, however long that takes.
-	if restarted && m.now.Sub(m.lastUpgradeWait) <= limit {
-		return
 	}
 	if m.now.Sub(m.times[Waiting]) > limit {
 		m.giveUp(limit)

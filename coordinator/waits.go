@@ -29,8 +29,6 @@ type waitTracker struct {
 
 	// waitReason is the current wait.
 	waitReason
-	// lastUpgradeWait is when the job last waited for nodes that needed an upgrade, and zero if it never did.
-	lastUpgradeWait time.Time
 	// falseStartSince is since when the job has had a false start, and zero if it does not. In a false start, the job's
 	// only servers or trainers have proved unreachable before it finished a round, so it waits for nodes again.
 	falseStartSince time.Time
@@ -84,7 +82,7 @@ const (
 func (m *waitTracker) waitsFor(takeover *coordinatorTakeover) (owner, why string) {
 	owner, why = m.waitsForInPhase(takeover)
 	if owner == clusterOwner && takeover == nil {
-		why += m.placement.gpuHint() + m.placement.upgradeHint() + m.unreachableHint()
+		why += m.placement.gpuHint() + m.unreachableHint()
 	}
 	return owner, why
 }
@@ -95,15 +93,6 @@ func (p *Placement) gpuHint() string {
 		return ""
 	}
 	return "; the device is cuda, but no trainer has a GPU: add one, or check nvidia-smi and CUDA_VISIBLE_DEVICES on the nodes"
-}
-
-// upgradeHint says that there are nodes whose release cannot work on the job, or is "". Such nodes have OtherRules of
-// training than the coordinator.
-func (p *Placement) upgradeHint() string {
-	if !p.members.any(func(x *member) bool { return x.OtherRules }) {
-		return ""
-	}
-	return "; nodes of another release cannot run this job: upgrade them"
 }
 
 // waitsForInPhase is waitsFor without the hints. The workflow's answer takes precedence over that for the phase.

@@ -30,7 +30,6 @@ import (
 	"parley/coordinator/coordserver"
 	"parley/datashard"
 	"parley/internal/artifact"
-	"parley/internal/job"
 	"parley/internal/net/pki"
 	"parley/internal/net/protocol"
 	"parley/internal/net/reach"
@@ -454,15 +453,10 @@ func (d *clusterService) Describe(_ context.Context, r *parleyv1.DescribeRequest
 		n.config.Logger.Warn("rejected a node of another cluster that tried to join", "its_label", l, "label", n.config.Label)
 		return nil, param.Errorf(param.Invalid, "node %s belongs to cluster %q, not %q: start the agent with the same --label", n.name, n.config.Label, l)
 	}
-	if r.GetLabel() != "" {
-		if err := protocol.Check(protocol.Own(n.name, n.config.Version), protocol.Of(r)); err != nil {
-			n.config.Logger.Warn("rejected a node with an incompatible version", "error", err)
-			return nil, err
-		}
-	}
 	bind, _ := n.members.Coordinator()
 	return &parleyv1.DescribeReply{Node: string(n.name), Label: n.config.Label, Gossip: n.members.Gossip(), Coordinator: bind,
-		Version: n.config.Version, Members: n.members.Members(), Protocol: protocol.Version, Rules: job.RunRules, Waits: n.waitReason(), Group: n.members.Group()}, nil
+		Version: protocol.Own.Release, Protocol: protocol.Own.Protocol, Rules: protocol.Own.Rules,
+		Members: n.members.Members(), Waits: n.waitReason(), Group: n.members.Group()}, nil
 }
 
 // Echo lets another node check that it reaches this one.

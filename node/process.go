@@ -4,11 +4,12 @@ import (
 	"sync"
 
 	"parley/datashard/format/columnar"
+	"parley/internal/net/protocol"
 	"parley/internal/process/memory"
 )
 
-// Version is Parley's version, as recorded in reports and models and exchanged between agents.
-const Version = "0.8.0"
+// Version is Parley's version, as recorded in reports and models.
+const Version = protocol.Release
 
 // Any program that can run a node reads Parquet within its memory limit, also before the node starts.
 func init() { columnar.MemoryLimit = sync.OnceValue(memory.Limit) }

@@ -32,7 +32,7 @@ const (
 )
 
 var (
-	// ErrRefused says that a seed belongs to another cluster, or runs a build that this one does not work with.
+	// ErrRefused says that a seed belongs to another cluster, or runs another release.
 	ErrRefused = errors.New("rejected by the cluster")
 	// ErrGossipInUse says that the gossip address is taken.
 	ErrGossipInUse = gossip.ErrInUse
@@ -224,12 +224,9 @@ func (g *gossipMembership) askSeed(ctx context.Context, bind string) (seed gossi
 	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 	defer cancel()
 	d, err := parleyv1.NewClusterClient(conn).Describe(ctx, &parleyv1.DescribeRequest{Label: n.config.Label, Node: string(n.name), Version: n.config.Version, Protocol: protocol.Version})
-	if err == nil {
-		err = protocol.Check(protocol.Own(n.name, n.config.Version), protocol.Of(d))
-	}
 	switch {
 	case param.KindOf(err) == param.Invalid:
-		return seed, fmt.Errorf("%w: %w", ErrRefused, err)
+		return seed, fmt.Errorf("%w at %s: %w", ErrRefused, bind, err)
 	case err != nil && !strings.Contains(err.Error(), bind):
 		return seed, fmt.Errorf("%s: %w", bind, err)
 	case err != nil:

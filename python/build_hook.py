@@ -75,8 +75,8 @@ def wheel_version() -> str:
     if version := os.environ.get("PARLEY_VERSION"):
         kinds = {"~": "dev", "+": "post"}  # a commit before the release, or after it
         return re.sub(r"([~+])(\d+)\.", lambda found: f".{kinds[found[1]]}{found[2]}+g", version)
-    source = (Path(__file__).parent.parent / "node/process.go").read_text()
-    return str(re.findall(r'const Version = "([^"]+)"', source)[0])
+    source = (Path(__file__).parent.parent / "internal/net/protocol/protocol.go").read_text()
+    return str(re.findall(r'const Release = "([^"]+)"', source)[0])
 
 
 def platform_of(build_info: str) -> tuple[str, str]:

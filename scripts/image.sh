@@ -45,7 +45,7 @@ chmod 1777 "$work/root/tmp" "$work/root/data" "$work/root/checkpoints"
 packed "$work/root" bin checkpoints data etc licenses tmp >"$work/layer.tar"
 layer=$(sha256sum <"$work/layer.tar" | cut -d ' ' -f 1)
 
-version=$(sed -n 's/^const Version = "\(.*\)"$/\1/p' node/process.go)
+version=$(sed -n 's/^const Release = "\(.*\)"$/\1/p' internal/net/protocol/protocol.go)
 revision=$(git rev-parse HEAD 2>/dev/null || echo unknown)
 if [ "$revision" != unknown ] && ! git diff --quiet HEAD 2>/dev/null; then
 	revision=$revision-dirty

@@ -32,7 +32,7 @@ cd "$work/source"
 # so that apt and rpm sort them: before the release (~), or after it (+) when the tag is there already.
 version_of_commit() {
 	local release stamp sign='~'
-	release=$(sed -n 's/^const Version = "\(.*\)"$/\1/p' node/process.go)
+	release=$(sed -n 's/^const Release = "\(.*\)"$/\1/p' internal/net/protocol/protocol.go)
 	stamp=$(git log -1 --abbrev=12 --date=format-local:%Y%m%d%H%M%S --format=%cd.%h)
 	if git rev-parse --quiet --verify "refs/tags/v$release" >/dev/null; then sign='+'; fi
 	if [ "$(git describe --tags --exact-match --match "v$release" 2>/dev/null)" = "v$release" ]; then

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Upgrades a cluster of local processes from an earlier release to this tree, node by node, while a batch job and a
-# stream run: with the coordinator first, with it last, and with a Raft group. Fails if a job is lost, or mixes the
-# releases.
+# Upgrades clusters of local processes from an earlier release to this tree, by the steps of the manual, while a batch
+# job and a stream run. One has three coordinators, and one a single one. Fails if a job is lost, or if a cluster accepts
+# a node or client of the other release.
 #
 #   scripts/upgrade.sh [COMMIT|BINARY]      the earlier release; by default f878acb3, which is 0.7.0
 set -euo pipefail
@@ -19,4 +19,4 @@ if [ ! -f "$from" ]; then
 	go -C "$scratch" build -trimpath -buildvcs=false -o parley ./cmd/parley
 	from=$scratch/parley
 fi
-go test -trimpath ./test/process -count 1 -v -run 'TestRollingUpgrade$' -upgrade-from "$from"
+go test -trimpath ./test/process -count 1 -v -run 'TestUpgrade$' -upgrade-from "$from"

@@ -22,8 +22,8 @@ jobs:
           persist-credentials: false
       - name: Check that the tag is the version of the program
         run: |
-          grep -qxF "const Version = \"${GITHUB_REF_NAME#v}\"" node/process.go ||
-            { echo "$GITHUB_REF_NAME is not the Version of node/process.go" >&2; exit 1; }
+          grep -qxF "const Release = \"${GITHUB_REF_NAME#v}\"" internal/net/protocol/protocol.go ||
+            { echo "$GITHUB_REF_NAME is not the Release of internal/net/protocol/protocol.go" >&2; exit 1; }
       - uses: actions/setup-go@v7
         with:
           go-version: "1.27"

@@ -76,8 +76,6 @@ func listCoordinators(ctx context.Context, cl *client.Client, asJSON, check bool
 	switch missing := checkGroup(s); {
 	case err != nil:
 		return err
-	case check && s.GetCoordinatorsExpected() == 0:
-		return exit.Failuref("the leader runs a version of Parley that does not report the size of its group: upgrade it")
 	case check && missing != nil:
 		return exit.With(exit.Failed, missing)
 	case missing != nil:

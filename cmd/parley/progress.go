@@ -137,11 +137,8 @@ func elapsedOf(s *parleyv1.JobStatus) float64 {
 
 // shareOf returns how far a job's activity is, from 0 to 1, or nil if that is unknown.
 func shareOf(s *parleyv1.JobStatus) *float64 {
-	switch {
-	case s.Activity != nil:
+	if s.Activity != nil {
 		return s.Activity.Progress
-	case s.Progress == nil && s.GetRounds() > 0 && s.GetMethod() == "": // the coordinator is of an earlier release
-		return new(float64(s.GetRound()) / float64(s.GetRounds()))
 	}
 	return s.Progress
 }

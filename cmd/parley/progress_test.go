@@ -15,7 +15,6 @@ func TestTimeLeft(t *testing.T) {
 		"[===         ] training  epoch 2/4  loss 0.5  1m30s left": {Phase: "training", Rounds: 8, Epoch: 2, Epochs: 4, Rows: 1, Loss: 0.5, Progress: new(0.25), Left: 89.2},
 		"training  epoch 2":                         {Phase: "training", Rounds: 8, Epoch: 2, Epochs: 500, Method: "lbfgs", Converges: true, LeftAtMost: 5},
 		"training  tuning hyperparameters: trial 2": {Phase: "training", Stage: "tuning hyperparameters: trial 2"},
-		"[======      ] training  epoch 1/1":        {Phase: "training", Round: 4, Rounds: 8, Epoch: 1, Epochs: 1}, // from an earlier release
 		"[            ] scoring  3s left":           {Phase: "scoring", Progress: new(0.0), Left: 3},
 		"reading the data  (5 s)":                   {Phase: "profiling", Since: 5, Owner: "127.0.0.1:3-a864", Why: "reads the data"},
 		"[======      ] loading the rows  7s left": {Phase: "training", Rounds: 8, Progress: new(0.0),

@@ -38,8 +38,6 @@ func selectionFlags(c *cobra.Command, o *tableSelection) {
 	f := c.Flags()
 	f.StringVar(&o.labels, "labels", "", "label file of uci-bow, matrix-market or idx data")
 	f.StringVar(&o.vocab, "vocab", "", "vocabulary file of uci-bow or matrix-market data")
-	f.StringVar(&o.asOf, "as_of", "", "alias of --as-of") // the spelling of the job key
-	_ = f.MarkHidden("as_of")                             // the flag exists
 	f.StringSliceVar(&o.store.Select, "select", nil, "columns to read, separated by commas (default: all)")
 	storeFlags(c, &o.store, &o.version, &o.asOf)
 }

@@ -17,7 +17,6 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/job"
-	"parley/internal/net/protocol"
 	"parley/internal/net/rpc"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
@@ -164,7 +163,7 @@ type agent struct {
 func (w *world) connect(name string, roles ...string) *agent {
 	w.t.Helper()
 	a := w.dial(name)
-	a.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Hello{Hello: &parleyv1.Hello{Node: name, Label: "red", Roles: roles, Bind: name + ":1", Protocol: protocol.Version, Rules: job.RunRules}}})
+	a.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Hello{Hello: &parleyv1.Hello{Node: name, Label: "red", Roles: roles, Bind: name + ":1"}}})
 	synctest.Wait()
 	return a
 }

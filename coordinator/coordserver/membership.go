@@ -21,8 +21,6 @@ import (
 	"time"
 
 	"parley/coordinator"
-	"parley/internal/job"
-	"parley/internal/net/protocol"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
@@ -54,18 +52,16 @@ func (ms *membership) resetLocked() {
 }
 
 // open makes a node a member, and queues its welcome. If it has reconnected, its old session ends first. cancel ends
-// the node's stream. The error is param.Invalid if the node's build is incompatible with the cluster. Home marks the
-// coordinator's own node. One with OtherRules runs a release that trains differently, and gets no work.
+// the node's stream. Home marks the coordinator's own node.
 func (ms *membership) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc) (*session, error) {
-	x := &session{build: protocol.Of(hello), version: hello.GetVersion(), roles: hello.GetRoles(), cancel: cancel}
+	x := &session{version: hello.GetVersion(), roles: hello.GetRoles(), cancel: cancel}
 	x.member = coordinator.Member{
-		Node:       param.NodeID(hello.GetNode()),
-		Bind:       hello.GetBind(),
-		Trainer:    slices.Contains(x.roles, "trainer"),
-		Server:     slices.Contains(x.roles, "ps"),
-		Home:       hello.GetNode() == string(ms.config.Node),
-		OtherRules: hello.GetRules() != job.RunRules,
-		Memory:     max(0, hello.GetMemoryLimit()),
+		Node:    param.NodeID(hello.GetNode()),
+		Bind:    hello.GetBind(),
+		Trainer: slices.Contains(x.roles, "trainer"),
+		Server:  slices.Contains(x.roles, "ps"),
+		Home:    hello.GetNode() == string(ms.config.Node),
+		Memory:  max(0, hello.GetMemoryLimit()),
 	}
 	x.member.GPUs = int(hello.GetGpus())
 	if cores := hello.GetCores(); cores > 0 && cores <= math.MaxInt32 { // not NaN, which would upset the placement
@@ -79,16 +75,9 @@ func (ms *membership) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc
 	if err := ms.lead.check(); err != nil {
 		return nil, err
 	}
-	// The node must be compatible with the builds of the coordinator and of all other members.
-	others := ms.nodes.builds(protocol.Own(ms.config.Node, ms.config.Version), x.build.Node)
-	if err := protocol.Check(x.build, others...); err != nil {
-		ms.config.Logger.Warn("rejected a node", "error", err)
-		return nil, err
-	}
-	// The welcome's Pieces tells the node that it may send a large message in several parts.
 	x.out = rpc.NewQueue[*parleyv1.CoordinatorMessage]()
 	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Welcome{Welcome: &parleyv1.Welcome{
-		Node: string(ms.config.Node), Version: ms.config.Version, Protocol: protocol.Version, Pieces: true}}})
+		Node: string(ms.config.Node)}}})
 	now := ms.nowLocked()
 	x.member.Counters = decodeCounters(now, hello.GetCounters())
 	x.heartbeat = heartbeatTracker{last: now, gap: time.Second} // a long gap, until heartbeats have proved regular

@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"parley/coordinator"
-	"parley/internal/job"
-	"parley/internal/net/protocol"
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -140,7 +138,7 @@ func TestQueueIsKept(t *testing.T) {
 // the coordinator died before, nobody would have anything of a job that it goes on with.
 func TestEndIsWrittenFirst(t *testing.T) {
 	s := New(Config{Node: "c", Leader: func() (string, bool) { return "", true }, Limits: coordinator.DefaultLimits, Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)})
-	x, _ := s.members.open(&parleyv1.Hello{Node: "n", Bind: "n:1", Roles: []string{"ps", "trainer"}, Protocol: protocol.Version, Rules: job.RunRules}, func(error) {})
+	x, _ := s.members.open(&parleyv1.Hello{Node: "n", Bind: "n:1", Roles: []string{"ps", "trainer"}}, func(error) {})
 	ended := func() (ended bool) {
 		s.tasks.Wait() // orders may be sent in the background
 		last := &parleyv1.CoordinatorMessage{}

@@ -27,7 +27,7 @@ import (
 type Config struct {
 	Node    param.NodeID // the name of the node that hosts this coordinator
 	Label   string       // the cluster's label; nodes with another one are rejected
-	Version string       // the version of Parley, for reports and for the nodes
+	Version string       // the version of Parley, for reports
 	// Leader returns the address of the coordinator that jobs go to, and whether
 	// that is this one. Others reject jobs and name it.
 	Leader func() (bind string, self bool)

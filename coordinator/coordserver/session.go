@@ -21,10 +21,8 @@ import (
 	"parley/coordinator"
 	"parley/internal/linalg/buffer"
 	"parley/internal/net/pki"
-	"parley/internal/net/protocol"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/process/clock"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -33,7 +31,6 @@ import (
 type session struct {
 	// member describes the node to the jobs. Its counters, memory limit and reachability change, and the rest does not.
 	member  coordinator.Member
-	build   protocol.Build                           // what decides which other nodes it can work with
 	version string                                   // the node's version of Parley
 	roles   []string                                 // the roles that its hello has named
 	out     *rpc.Queue[*parleyv1.CoordinatorMessage] // the messages to send; putting one never blocks
@@ -75,10 +72,6 @@ type session struct {
 	drainStored  bool // a write of the roster that says so has been attempted
 }
 
-// rejectionDelay is how long the rejection of an incompatible node is delayed. Old builds retry without a backoff, so
-// this sets their pace.
-const rejectionDelay = 5 * time.Second
-
 // Session serves one agent, from its hello until its stream breaks or the coordinator ends the session.
 func (s *Server) Session(stream parleyv1.Control_SessionServer) error {
 	first, err := stream.Recv()
@@ -93,11 +86,7 @@ func (s *Server) Session(stream parleyv1.Control_SessionServer) error {
 	s.awaitRecovery(stream.Context())
 	ctx, cancel := context.WithCancelCause(stream.Context())
 	defer cancel(nil)
-	// The error is Invalid for a node that is incompatible with the cluster.
 	x, err := s.members.open(hello, cancel)
-	if param.KindOf(err) == param.Invalid {
-		clock.Sleep(ctx, rejectionDelay) // old builds ask again at once
-	}
 	if err != nil {
 		return err
 	}

@@ -11,8 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"parley/internal/job"
-	"parley/internal/net/protocol"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
@@ -235,7 +233,7 @@ func TestShutdownLosesNoNode(t *testing.T) {
 			t.Errorf("phase %s, %d restarts", s.GetPhase(), s.GetRestarts())
 		}
 		again := w.dial("s")
-		again.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Hello{Hello: &parleyv1.Hello{Node: "s", Label: "red", Bind: "s:1", Protocol: protocol.Version, Rules: job.RunRules}}})
+		again.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Hello{Hello: &parleyv1.Hello{Node: "s", Label: "red", Bind: "s:1"}}})
 		if err := again.end(); param.KindOf(err) != param.Retryable {
 			t.Errorf("a new session: %v", err)
 		}
@@ -262,34 +260,6 @@ func TestRefused(t *testing.T) {
 			if got := w.members(); len(got) != 0 {
 				t.Errorf("%s: members %v", name, got)
 			}
-		}
-	})
-}
-
-// TestOtherBuilds: a node joins unless its build is too far from that of the coordinator.
-func TestOtherBuilds(t *testing.T) {
-	inBubble(t, func(t *testing.T, w *world) {
-		say := func(name string, version uint32) *agent {
-			a := w.dial(name)
-			a.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Hello{Hello: &parleyv1.Hello{
-				Node: name, Label: "red", Bind: name + ":1", Version: "0." + name, Protocol: version}}})
-			return a
-		}
-		refused := func(name string, version uint32) error {
-			a := say(name, version)
-			w.pass(rejectionDelay)
-			return a.end()
-		}
-		if err := refused("1.0", 0); param.KindOf(err) != param.Invalid || !strings.Contains(err.Error(), "0.1.0 (protocol 0)") {
-			t.Errorf("a build that says nothing of its protocol: %v", err)
-		}
-		next := say("3.0", protocol.Version+1).lives()
-		defer next.cancel()
-		if err := refused("4.0", protocol.Version+2); param.KindOf(err) != param.Invalid {
-			t.Errorf("a build that is two versions ahead: %v", err)
-		}
-		if got := w.members(); !slices.Equal(got, []string{"3.0"}) {
-			t.Errorf("members %v", got)
 		}
 	})
 }

@@ -13,7 +13,6 @@ import (
 	"parley/coordinator"
 	"parley/coordinator/reachability"
 	"parley/internal/linalg/buffer"
-	"parley/internal/net/protocol"
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -98,18 +97,6 @@ func (t *sessionTable) filter(holds func(*session) bool) (list []*session) {
 	}
 	slices.SortFunc(list, func(a, b *session) int { return cmp.Compare(a.member.Node, b.member.Node) })
 	return list
-}
-
-// builds returns own, and the builds of all nodes but the one named except. Trainers and servers also talk to each
-// other, so a joining node must be compatible with all of them, not only with the coordinator.
-func (t *sessionTable) builds(own protocol.Build, except string) []protocol.Build {
-	builds := []protocol.Build{own}
-	for _, x := range t.byNode {
-		if x.build.Node != except {
-			builds = append(builds, x.build)
-		}
-	}
-	return builds
 }
 
 // anySession is the condition with which filter returns all sessions.

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"parley/internal/job"
-	"parley/internal/net/protocol"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
@@ -19,7 +18,7 @@ import (
 func (w *world) host(name, bind string, memory int64, predecessor *parleyv1.Death) *agent {
 	a := w.dial(name)
 	a.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Hello{Hello: &parleyv1.Hello{Node: name, Label: "red",
-		Roles: []string{"ps", "trainer"}, Bind: bind, Protocol: protocol.Version, Rules: job.RunRules, MemoryLimit: memory,
+		Roles: []string{"ps", "trainer"}, Bind: bind, MemoryLimit: memory,
 		Predecessor: predecessor}}})
 	a.lives().works(func(m *parleyv1.CoordinatorMessage) bool { return m.GetAssign() != nil })
 	w.pass(200 * time.Millisecond)

@@ -10,8 +10,7 @@ package coordserver
 // of them, so that they do not wait for them. To announce a node is to tell the jobs' machines of it. A new session is
 // unchecked until its first dial-back has ended, and is announced only then.
 //
-// Home marks the coordinator's own node. A node with OtherRules runs a release that trains differently, so its roles do
-// not count.
+// Home marks the coordinator's own node.
 
 import (
 	"context"
@@ -90,8 +89,8 @@ func (w *linkWatcher) joinLocked(now time.Time, x *session) {
 		Name:    m.Node,
 		Address: m.Bind,
 		Home:    m.Home,
-		Trainer: m.Trainer && !m.OtherRules,
-		Server:  m.Server && !m.OtherRules,
+		Trainer: m.Trainer,
+		Server:  m.Server,
 	})
 	delete(w.lostAt, m.Bind)
 	if len(w.sentAbsent.GetAddresses()) > 0 {

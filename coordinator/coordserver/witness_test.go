@@ -42,7 +42,7 @@ func TestWitness(t *testing.T) {
 				successor := w.dial("a2")
 				defer successor.cancel()
 				successor.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Hello{Hello: &parleyv1.Hello{
-					Node: "a2", Label: "red", Bind: "a:1", Protocol: protocol.Version}}})
+					Node: "a2", Label: "red", Bind: "a:1"}}})
 			}
 			for slices.Contains(w.members(), "a") && time.Since(began) < 2*protocol.MaxSilence {
 				w.pass(beat)

@@ -103,7 +103,7 @@ def logistic(o: argparse.Namespace, work: Path) -> dict[str, Any]:
 def copy_seconds(directory: Path, work: Path) -> float:
     """The time of a plain, durable copy of a directory."""
     began = time.monotonic()
-    probes = shutil.ignore_patterns("owner-*")  # which servers remove as the job ends
+    probes = shutil.ignore_patterns("probe-*")  # which servers remove as the job ends
     for path in shutil.copytree(directory, work / "copy", ignore=probes).rglob("*"):
         file = os.open(path, os.O_RDONLY)
         os.fsync(file)

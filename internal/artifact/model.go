@@ -52,25 +52,8 @@ const (
 	QuarantineFile = "quarantine.jsonl" // in the output directory: rows that were set aside
 )
 
-// Format is the highest version of model.json. A model has the lowest version that can hold it, so
-// that older builds open all that they can predict with.
+// Format is the version of model.json that Save writes, and the highest that Open reads.
 const Format = 8
-
-func (m *Model) format() int {
-	format := 1
-	switch {
-	case m.Sparse != nil:
-		format = 4
-	case m.Threshold != nil:
-		format = 3
-	case len(m.Centers) > 0:
-		format = 2
-	}
-	for _, t := range m.Layout().Tensors {
-		format = max(format, t.Format)
-	}
-	return format
-}
 
 // ModelDescription is a model as the coordinator describes it to nodes, while its parameters are on the
 // servers in standardized units.

@@ -225,7 +225,7 @@ func TestVerifyFindsDamage(t *testing.T) {
 
 func TestOpenRefusesNewerFormat(t *testing.T) {
 	dir := mustSave(t, t.TempDir(), 0.25, false).Dir()
-	edit(t, filepath.Join(dir, ModelFile), `"format": 1`, `"format": 99`)
+	edit(t, filepath.Join(dir, ModelFile), fmt.Sprintf(`"format": %d`, Format), `"format": 99`)
 	if _, err := Open(dir); param.KindOf(err) != param.Invalid || !strings.Contains(err.Error(), "newer") {
 		t.Error(err)
 	}

@@ -179,7 +179,7 @@ func (m *Model) writeDescription(dir string) error {
 	if err != nil {
 		return param.Errorf(param.Invalid, "job: %w", err)
 	}
-	m.Format, m.Job, m.JobSHA256 = m.format(), job, hexSHA256(job)
+	m.Format, m.Job, m.JobSHA256 = Format, job, hexSHA256(job)
 	if err := m.validate(); err != nil {
 		return param.Errorf(param.Invalid, "%w", err)
 	}

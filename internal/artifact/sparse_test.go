@@ -113,8 +113,8 @@ func TestSparseModelEqualsDense(t *testing.T) {
 	for _, n := range []int{0, 1, 450} {
 		columns := randomColumns(1, n, 50_000)
 		sparse, dense := saveColumns(t, factorModel(50_000), columns), saveDense(t, factorModel(50_000), columns)
-		if sparse.SHA256() != dense.SHA256() || sparse.Format != 4 || dense.Format != 1 || sparse.Sparse.Parts != (len(columns)+99)/100 {
-			t.Errorf("%d columns: format %d with %+v, and the dense hash is %s", n, sparse.Format, sparse.Sparse, dense.SHA256())
+		if sparse.SHA256() != dense.SHA256() || sparse.Sparse.Parts != (len(columns)+99)/100 {
+			t.Errorf("%d columns: %+v, and the dense hash is %s", n, sparse.Sparse, dense.SHA256())
 		}
 		got, err := sparse.Keys()
 		if want, _ := dense.Keys(); err != nil || !slices.Equal(got, want) {

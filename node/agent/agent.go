@@ -28,12 +28,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"google.golang.org/grpc"
-
 	"parley/datashard"
 	"parley/datashard/connector/objectstore"
 	"parley/internal/artifact"
-	"parley/internal/job"
 	"parley/internal/net/protocol"
 	"parley/internal/net/reach"
 	"parley/internal/net/rpc"
@@ -113,7 +110,7 @@ const (
 	coordinatorAge = 4 * time.Second        // without an acknowledgement the coordinator is lost
 	loadedAge      = 15 * time.Second       // replaces coordinatorAge under load, when acknowledgements queue on a full link
 	retryEvery     = 50 * time.Millisecond
-	refusedEvery   = 5 * time.Second  // after a rejection, such as of a build that the coordinator does not work with
+	refusedEvery   = 5 * time.Second  // after a rejection, such as by a coordinator of another release
 	drainTimeout   = 30 * time.Second // limit of Drain, not counting time in which a computation delays the moves
 	quietStart     = 2 * time.Second  // no warning about a missing coordinator this soon after the start
 )
@@ -283,10 +280,6 @@ func (a *Agent) session(ctx context.Context, address string) error {
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	roles, err := a.rolesUnder(ctx, conn)
-	if err != nil {
-		return err
-	}
 	stream, err := parleyv1.NewControlClient(conn).Session(ctx)
 	if err != nil {
 		return err
@@ -300,27 +293,13 @@ func (a *Agent) session(ctx context.Context, address string) error {
 	defer s.close(cancel)
 	defer a.inSession.Store(false)
 	s.out.Put(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Hello{Hello: &parleyv1.Hello{
-		Node: string(a.config.Node), Label: a.config.Label, Roles: roles, Bind: a.config.Bind, Version: a.config.Version, Cores: a.config.Cores, Counters: a.config.Counters(),
-		Protocol: protocol.Version, Rules: job.RunRules, Pieces: true, Holds: a.adoptedBy(s),
+		Node: string(a.config.Node), Label: a.config.Label, Roles: a.config.Roles, Bind: a.config.Bind, Version: a.config.Version, Cores: a.config.Cores, Counters: a.config.Counters(),
+		Protocol: protocol.Version, Holds: a.adoptedBy(s),
 		Gpus: uint32(a.config.GPUs), MemoryLimit: a.config.MemoryLimit, Predecessor: a.config.Predecessor}}})
 	s.group.Go(func() { cancel(s.out.Each(ctx, s.sendOne)) })
 	s.group.Go(func() { cancel(s.heartbeats(ctx, address)) })
 	s.group.Go(func() { a.config.Monitor.Run(ctx) })
 	return s.receive(ctx, address)
-}
-
-// rolesUnder returns the roles that the node offers to a coordinator. If their training rules (job.RunRules) differ, it
-// omits trainer and ps, because a coordinator of release 0.3.0 or earlier would use this node together with nodes that
-// compute differently.
-func (a *Agent) rolesUnder(ctx context.Context, coordinator grpc.ClientConnInterface) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, coordinatorAge/2) // gossip may name another one by then
-	defer cancel()
-	d, err := parleyv1.NewClusterClient(coordinator).Describe(ctx, &parleyv1.DescribeRequest{})
-	if err != nil || d.GetRules() == job.RunRules {
-		return a.config.Roles, err
-	}
-	a.config.Logger.Warn("this node gets no work until it runs the same release as the coordinator", "coordinator_release", d.GetVersion())
-	return slices.DeleteFunc(slices.Clone(a.config.Roles), func(role string) bool { return role == "trainer" || role == "ps" }), nil
 }
 
 // sessionEndError explains the end of a session.

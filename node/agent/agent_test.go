@@ -41,18 +41,10 @@ func TestMain(m *testing.M) {
 // coordinator is the other end of an agent's session, as the test plays it.
 type coordinator struct {
 	parleyv1.UnimplementedControlServer
-	parleyv1.UnimplementedClusterServer
-	earlier  atomic.Bool // it has earlier training rules
+	refuses  atomic.Bool // it runs another release
 	mu       sync.Mutex
 	deaf     bool // acknowledges nothing
 	sessions []*seen
-}
-
-func (c *coordinator) Describe(context.Context, *parleyv1.DescribeRequest) (*parleyv1.DescribeReply, error) {
-	if c.earlier.Load() {
-		return &parleyv1.DescribeReply{Rules: job.RunRules - 1}, nil
-	}
-	return &parleyv1.DescribeReply{Rules: job.RunRules}, nil
 }
 
 // seen is one session, seen by the coordinator.
@@ -63,6 +55,9 @@ type seen struct {
 }
 
 func (c *coordinator) Session(stream grpc.BidiStreamingServer[parleyv1.AgentMessage, parleyv1.CoordinatorMessage]) error {
+	if c.refuses.Load() {
+		return protocol.Check(protocol.Build{Release: "9.0.0"}, protocol.Own)
+	}
 	s := &seen{stream: stream, hang: make(chan struct{})}
 	c.mu.Lock()
 	c.sessions = append(c.sessions, s)
@@ -84,7 +79,7 @@ func (c *coordinator) Session(stream grpc.BidiStreamingServer[parleyv1.AgentMess
 			}
 		}
 	}()
-	stream.Send(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Welcome{Welcome: &parleyv1.Welcome{Node: "c", Protocol: protocol.Version}}})
+	stream.Send(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Welcome{Welcome: &parleyv1.Welcome{Node: "c"}}})
 	select {
 	case err := <-ended:
 		if errors.Is(err, io.EOF) {
@@ -122,8 +117,7 @@ func inBubble(t *testing.T, f func(t *testing.T, w *world)) {
 		}
 		w := &world{t: t, coord: &coordinator{}, ranges: psserver.New()}
 		server := rpc.NewServer(rpc.ServerConfig{Listener: listener, Services: []func(grpc.ServiceRegistrar){
-			func(r grpc.ServiceRegistrar) { parleyv1.RegisterControlServer(r, w.coord) },
-			func(r grpc.ServiceRegistrar) { parleyv1.RegisterClusterServer(r, w.coord) }}})
+			func(r grpc.ServiceRegistrar) { parleyv1.RegisterControlServer(r, w.coord) }}})
 		w.agent = New(Config{Node: "a", Label: "red", Roles: []string{"ps", "trainer"}, Bind: "a:1", DataDir: t.TempDir(), Network: network,
 			Store: func() string { return "" }, Replaced: func(string) bool { return false },
 			Resources: func() *parleyv1.Resources { return nil }, Counters: func() *parleyv1.Counters { return nil },
@@ -460,6 +454,23 @@ func TestSessionEnds(t *testing.T) {
 	}
 }
 
+// TestRefusedSessions: a node gives up its work in time, although it keeps calling a coordinator of another release.
+func TestRefusedSessions(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		w.order(create("j", &parleyv1.Range{Hi: 5, Width: 1}))
+		w.coord.refuses.Store(true)
+		close(w.session().hang)
+		w.pass(protocol.OrphanAge - refusedEvery)
+		if len(w.ranges.Status()) != 1 {
+			t.Error("the range is gone too early")
+		}
+		w.pass(3 * refusedEvery)
+		if len(w.ranges.Status()) != 0 {
+			t.Error("the range is still there")
+		}
+	})
+}
+
 // TestStoppedProcess: when the agent itself was stopped for a while, the
 // coordinator's silence in that time does not count.
 func TestStoppedProcess(t *testing.T) {
@@ -536,20 +547,6 @@ func TestSnappedIsNotChanged(t *testing.T) {
 		c.wrote(2, []byte("{}"), nil)
 		if !maps.EqualFunc(told, c.parts, bytes.Equal) {
 			t.Errorf("the parts %v were told, and are %v now", told, c.parts)
-		}
-	})
-}
-
-// TestNoRolesUnderOtherRules: a node offers its roles only to a coordinator with its own training rules.
-func TestNoRolesUnderOtherRules(t *testing.T) {
-	inBubble(t, func(t *testing.T, w *world) {
-		for _, earlier := range []bool{true, false} {
-			w.coord.earlier.Store(earlier)
-			close(w.session().hang)
-			w.pass(time.Second)
-			if roles := w.session().got[0].GetHello().GetRoles(); (len(roles) == 0) != earlier {
-				t.Errorf("earlier coordinator: %v; roles %v", earlier, roles)
-			}
 		}
 	})
 }

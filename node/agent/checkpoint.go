@@ -179,14 +179,16 @@ func encodeFound(found []checkpoint.Candidate, spec []byte) []*parleyv1.Found {
 
 // probeShared checks that this node shares a store with the others, and shows there that the job is running.
 func (w *jobStorage) probeShared(ctx context.Context, store checkpoint.Store, write bool) error {
-	if err := checkpoint.Probe(ctx, store, string(w.id), write); err != nil {
-		return err
+	var err error
+	if write {
+		err = checkpoint.Announce(ctx, store, w.id, w.owner)
+	} else {
+		err = checkpoint.Probe(ctx, store, w.id)
 	}
-	context.AfterFunc(w.ctx, checkpoint.Hold(store, w.id))
-	if !write {
-		return nil
+	if err == nil {
+		context.AfterFunc(w.ctx, checkpoint.Hold(store, w.id))
 	}
-	return checkpoint.Announce(ctx, store, w.id, w.owner)
+	return err
 }
 
 // cleanUpProbe removes the probe file of a job that is over here, and the directories that were made for it

@@ -67,12 +67,17 @@ func (a *Agent) adoptedBy(s *session) []*parleyv1.Holding {
 	return inJobOrder(holds)
 }
 
-// orphan notes that a session is over.
+// orphan notes that a session is over. One that was never welcomed, as by a coordinator of another release, does not
+// prolong the wait for a coordinator.
 func (a *Agent) orphan(s *session) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.mu.session == s {
-		a.mu.session, a.mu.alone = nil, time.Now()
+	if a.mu.session != s {
+		return
+	}
+	a.mu.session = nil
+	if s.coordinator != "" { // only this goroutine writes it
+		a.mu.alone = time.Now()
 	}
 }
 

@@ -57,7 +57,7 @@ func (w *jobRunner) install(ctx context.Context, spec []byte, o *streamjob.Insta
 		return 0, err
 	}
 	report := new(artifact.Report)
-	if err := json.Unmarshal(o.Report, report); err != nil || report.Stream == nil {
+	if err := json.Unmarshal(o.Report, report); err != nil || report.Stream == nil || len(report.Stream.Versions) == 0 {
 		return 0, param.Errorf(param.Invalid, "malformed report of a publication")
 	}
 	report.ModelSHA256 = model.SHA256()

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc"
 
 	"parley/internal/linalg/buffer"
-	"parley/internal/net/protocol"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/process/clock"
@@ -237,11 +236,6 @@ func (s *session) receive(ctx context.Context, address string) error {
 		}
 		if err != nil {
 			return sessionEndError(ctx, address, err)
-		}
-		if w := m.GetWelcome(); w != nil {
-			if err := protocol.Check(protocol.Own(s.agent.config.Node, s.agent.config.Version), protocol.Of(w)); err != nil {
-				return sessionEndError(ctx, address, err)
-			}
 		}
 		s.handle(m)
 	}

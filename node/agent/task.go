@@ -149,7 +149,7 @@ func (w *jobData) newTask(j *job.Job, data []*offline.Dataset) (offline.Task, er
 	case "evaluate":
 		return w.evaluationTask(j, data)
 	}
-	return nil, param.Errorf(param.Invalid, "this node cannot run parley %s as a job: upgrade it", j.Task.Kind)
+	return nil, param.Errorf(param.Invalid, "the task is malformed: parley %s cannot run as a job", j.Task.Kind)
 }
 
 // taskScorer returns the scorer of one of a task's models. Its code may run only with the consent of both the user and
@@ -204,7 +204,7 @@ func (w *jobData) scoringTask(j *job.Job, data *offline.Dataset) (offline.Task, 
 // scoringOutput returns the options and the output of a scoring job, if this node may write there and the client gets it.
 func (w *jobData) scoringOutput(j *job.Job) (o scoring.Options, _ scoring.Destination, err error) {
 	if err := json.Unmarshal(j.Task.Options, &o); err != nil || j.Output == "" {
-		return o, nil, param.Errorf(param.Invalid, "the options of the task are malformed: submit it with the same version of Parley that the cluster runs")
+		return o, nil, param.Errorf(param.Invalid, "the options of the task are malformed")
 	}
 	if name := j.Uploads.Results; name != "" {
 		return o, scoring.ToSpool(w.agent.config.Uploads.Results(name)), nil

@@ -9,7 +9,6 @@ import (
 	"archive/tar"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -32,7 +31,7 @@ import (
 // a coordinator.
 const (
 	headerFile   = "parley-backup.json"
-	latestFormat = 2 // with credentials; a backup without them has format 1, which older releases read
+	latestFormat = 2
 )
 
 type header struct {
@@ -55,10 +54,8 @@ func Write(ctx context.Context, cl *client.Client, to io.Writer, o Options) erro
 	if err != nil {
 		return err
 	}
-	head := header{Format: 1, Parley: o.Version, Time: time.Now().UTC(), Jobs: len(s.GetJobs())}
-	if o.Credentials {
-		head.Format = latestFormat
-	} else if slices.ContainsFunc(s.GetMembers(), func(m *parleyv1.MemberStatus) bool { return m.GetCertificateEnds() != 0 }) {
+	head := header{Format: latestFormat, Parley: o.Version, Time: time.Now().UTC(), Jobs: len(s.GetJobs())}
+	if !o.Credentials && slices.ContainsFunc(s.GetMembers(), func(m *parleyv1.MemberStatus) bool { return m.GetCertificateEnds() != 0 }) {
 		o.Warn("this backup does not include the cluster's CA and tokens: add --credentials, or back up the directory " + node.KeysDir)
 	}
 	text, err := json.Marshal(head)
@@ -91,10 +88,8 @@ func Write(ctx context.Context, cl *client.Client, to io.Writer, o Options) erro
 // They are taken from these files, because more jobs may have completed since the status was fetched.
 func addJobs(ctx context.Context, cl *client.Client, w *tar.Writer, credentials bool) (models map[string]string, err error) {
 	models = map[string]string{}
-	missing := credentials
 	err = cl.Backup(ctx, credentials, func(name string, data []byte) error {
 		if credentials && strings.HasPrefix(name, node.KeysDir+"/") { // no job has such an id
-			missing = false
 			return addData(w, name, data)
 		}
 		if id, at, done := coordserver.DoneJob(name, data); done {
@@ -102,9 +97,6 @@ func addJobs(ctx context.Context, cl *client.Client, w *tar.Writer, credentials 
 		}
 		return addData(w, node.CoordinatorDir+"/"+name, data)
 	})
-	if err == nil && missing {
-		err = errors.New("the coordinator runs a version of Parley that cannot back up credentials: upgrade it, or omit --credentials and copy its directory " + node.KeysDir)
-	}
 	return models, err
 }
 

@@ -125,9 +125,6 @@ func (c *Client) SubmitAs(ctx context.Context, j *job.Job, r *parleyv1.SubmitReq
 	r.File = j.Origin.Public()
 	var reply *parleyv1.SubmitReply
 	submit := func(ctx context.Context) (err error) {
-		if err := c.checkRules(ctx, j); err != nil {
-			return err
-		}
 		reply, err = c.jobs().Submit(ctx, r)
 		return err
 	}
@@ -146,16 +143,6 @@ func (c *Client) SubmitAs(ctx context.Context, j *job.Job, r *parleyv1.SubmitReq
 		}
 		clock.Sleep(ctx, c.retryDelay())
 	}
-}
-
-// checkRules rejects a job whose training rules are newer than the coordinator's. The client must check this, because a
-// coordinator of release 0.2.1 would accept the job and silently apply its own rules.
-func (c *Client) checkRules(ctx context.Context, j *job.Job) error {
-	d, err := parleyv1.NewClusterClient(c.conn).Describe(ctx, &parleyv1.DescribeRequest{})
-	if err != nil || max(2, int(d.GetRules())) >= j.Run.Rules { // 0.2.1 has version 2, and does not send it
-		return err
-	}
-	return param.Errorf(param.Invalid, "the coordinator at %s runs an earlier release than this command: upgrade the cluster, or submit the job with the cluster's release", c.coordinator)
 }
 
 // retryDelay is the time between attempts to reach the coordinator. An election is quicker than a restart.

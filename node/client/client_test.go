@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc"
 
 	"parley/internal/artifact"
-	"parley/internal/job"
+	"parley/internal/net/protocol"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
@@ -33,9 +33,16 @@ type fakeCoordinator struct {
 	group bool // it is one of several
 	away  int  // so often it says that another one leads
 	still bool // it is stopped, and goes on before it is asked again
-	older bool // it runs 0.2.1
+	older bool // it runs 0.7.0
 	mu    sync.Mutex
 	calls int
+}
+
+func ofOwnBuild(r *parleyv1.DescribeReply) *parleyv1.DescribeReply {
+	r.Version = protocol.Own.Release
+	r.Protocol = protocol.Own.Protocol
+	r.Rules = protocol.Own.Rules
+	return r
 }
 
 func (c *fakeCoordinator) Describe(context.Context, *parleyv1.DescribeRequest) (*parleyv1.DescribeReply, error) {
@@ -46,9 +53,9 @@ func (c *fakeCoordinator) Describe(context.Context, *parleyv1.DescribeRequest) (
 		time.Sleep(2 * time.Second)
 		return nil, param.Errorf(param.Retryable, "it does not answer")
 	}
-	r := &parleyv1.DescribeReply{Coordinator: c.name}
+	r := ofOwnBuild(&parleyv1.DescribeReply{Coordinator: c.name})
 	if c.older {
-		r.Protocol = 3
+		r.Version = "0.7.0"
 	}
 	if c.group {
 		r.Group, r.Members = []string{c.name}, []*parleyv1.Member{{Bind: c.name, Roles: []string{"coordinator"}}}
@@ -359,16 +366,13 @@ func TestReceive(t *testing.T) {
 	}
 }
 
-func TestJobIsNewerThanCoordinator(t *testing.T) {
+// TestNodeOfEarlierRelease: the client refuses a node that does not check its callers itself.
+func TestNodeOfEarlierRelease(t *testing.T) {
 	inBubble(t, &fakeCoordinator{name: "c:1", older: true}, func(t *testing.T, network rpc.Network) {
-		c := connect(t, network)
-		defer c.Close()
-		_, err := c.Submit(t.Context(), &job.Job{Run: job.Run{ResolvedRun: job.ResolvedRun{Rules: job.RunRules}}}, false)
-		if param.KindOf(err) != param.Invalid || !strings.Contains(err.Error(), "upgrade the cluster") {
-			t.Errorf("a new job: %v", err)
-		}
-		if err := c.checkRules(t.Context(), &job.Job{Run: job.Run{ResolvedRun: job.ResolvedRun{Rules: 2}}}); err != nil {
-			t.Errorf("a job of the coordinator's release: %v", err)
+		_, err := Connect(t.Context(), network, "c:1")
+		const want = "c:1: the node runs Parley 0.7.0, but its caller runs Parley " + protocol.Release
+		if param.KindOf(err) != param.Invalid || errors.Is(err, ErrUnreachable) || !strings.HasPrefix(err.Error(), want) {
+			t.Error(err)
 		}
 	})
 }

@@ -7,7 +7,11 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"parley/internal/net/dial"
+	"parley/internal/net/protocol"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/process/clock"
@@ -15,7 +19,8 @@ import (
 )
 
 // Connect asks the node at address for the coordinator and connects to it. The error is ErrUnreachable when there is no
-// answer in a few seconds. The time for looking up host names comes on top of those.
+// answer in a few seconds, and param.Invalid if the node runs another release. The time for looking up host names comes
+// on top of those seconds.
 func Connect(ctx context.Context, network rpc.Network, address string) (*Client, error) {
 	_, err := rpc.Resolve(ctx, network, address)
 	if err != nil {
@@ -64,6 +69,8 @@ func (c *Client) findCoordinator(ctx context.Context) (*parleyv1.DescribeReply, 
 			continue // the node is listening, but busy or stopped
 		case err != nil && ctx.Err() != nil && leaderless != nil: // timed out after an earlier response
 			return nil, "", leaderless
+		case isRefusal(err):
+			return nil, "", fmt.Errorf("%s: %w", address, err)
 		case err != nil:
 			return nil, "", unreachable(address, err)
 		}
@@ -83,6 +90,11 @@ func (c *Client) findCoordinator(ctx context.Context) (*parleyv1.DescribeReply, 
 			return nil, "", leaderless
 		}
 	}
+}
+
+// isRefusal reports whether an error of describe says that the node runs another release. Waiting would not help.
+func isRefusal(err error) bool {
+	return param.KindOf(err) == param.Invalid && status.Code(err) != codes.Unimplemented // else it is no node at all
 }
 
 // reconnect looks for the coordinator anew: it may be at another address.
@@ -151,10 +163,17 @@ func describe(ctx context.Context, network rpc.Network, address string) (*parley
 		}
 		defer conn.Close()
 		reply, err := parleyv1.NewClusterClient(conn).Describe(ctx, &parleyv1.DescribeRequest{})
+		if err == nil { // the releases up to 0.7.0 do not check their clients
+			err = protocol.Check(buildOf(reply), protocol.Own)
+		}
 		return description{reply, at}, err
 	}
 	first, err := dial.First(ctx, numeric, ask, func(description) {})
 	return first.reply, first.at, err
+}
+
+func buildOf(d *parleyv1.DescribeReply) protocol.Build {
+	return protocol.Build{Release: d.GetVersion(), Protocol: d.GetProtocol(), Rules: d.GetRules()}
 }
 
 // leaderOf returns the address at which to reach the coordinator. If the node that was asked is the coordinator, that

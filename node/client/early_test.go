@@ -25,7 +25,7 @@ type modelKeeper struct {
 	model       *artifact.Model
 	early       []string // the baselines for successive early requests; "" stands for an error
 	surplus     int      // early requests beyond those
-	ignoresHeld bool     // as earlier releases do
+	ignoresHeld bool     // which the request allows
 	sentLate    bool     // the baseline was sent with the rest of the model
 	saves       bool     // the parameters should arrive early too
 }
@@ -117,7 +117,7 @@ func TestEarlyDownload(t *testing.T) {
 		"at the second try": {early: []string{"", baseline}},
 		"never":             {early: []string{"", "", ""}, wantLate: true},
 		"changed since":     {early: []string{"{}"}, wantLate: true},
-		"earlier release":   {early: []string{baseline}, ignoresHeld: true, wantLate: true},
+		"sent again":        {early: []string{baseline}, ignoresHeld: true, wantLate: true},
 		"deleted":           {early: []string{baseline}, deleted: true, wantLate: true},
 		"small model":       {early: []string{baseline, "nothing", "nothing", "nothing"}, saves: true, wantLate: true},
 		"parameters first":  {early: []string{baseline, "all params", "nothing", "nothing"}, saves: true},

@@ -135,7 +135,7 @@ func (f *jobFollower) watch(ctx context.Context) (*parleyv1.Outcome, error) {
 
 func (f *jobFollower) event(line []byte) {
 	var e artifact.Event
-	if json.Unmarshal(line, &e) == nil { // skip events of a newer release that do not decode
+	if json.Unmarshal(line, &e) == nil {
 		f.watcher.Event(e)
 	}
 }

@@ -56,7 +56,7 @@ func (s *fakeMember) leader(ctx context.Context) (string, error) {
 
 func (s *fakeMember) Describe(ctx context.Context, _ *parleyv1.DescribeRequest) (*parleyv1.DescribeReply, error) {
 	leader, err := s.leader(ctx)
-	r := &parleyv1.DescribeReply{Node: s.bind, Coordinator: leader, Members: []*parleyv1.Member{{Node: s.bind, Bind: s.bind}}, Group: []string{"a:1", "b:1"}}
+	r := ofOwnBuild(&parleyv1.DescribeReply{Node: s.bind, Coordinator: leader, Members: []*parleyv1.Member{{Node: s.bind, Bind: s.bind}}, Group: []string{"a:1", "b:1"}})
 	if leader == "" {
 		r.Waits = "one more"
 	}

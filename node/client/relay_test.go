@@ -22,7 +22,7 @@ type publishedPortNode struct {
 }
 
 func (p *publishedPortNode) Describe(context.Context, *parleyv1.DescribeRequest) (*parleyv1.DescribeReply, error) {
-	return &parleyv1.DescribeReply{Node: "n", Coordinator: "inside:1", Members: []*parleyv1.Member{{Node: "other", Bind: "other:1"}, {Node: "n", Bind: "inside:1"}}}, nil
+	return ofOwnBuild(&parleyv1.DescribeReply{Node: "n", Coordinator: "inside:1", Members: []*parleyv1.Member{{Node: "other", Bind: "other:1"}, {Node: "n", Bind: "inside:1"}}}), nil
 }
 
 func (p *publishedPortNode) Status(context.Context, *parleyv1.StatusRequest) (*parleyv1.StatusReply, error) {

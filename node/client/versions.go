@@ -73,7 +73,7 @@ func (o *Output) ClearCandidate() error {
 // submitVersion stores what was collected among the versions, and replaces the report by the one that is stored.
 func (o *Output) submitVersion(ctx context.Context, model *artifact.Model, report *artifact.Report, force bool) error {
 	if report.Publication == nil {
-		return param.Errorf(param.Invalid, "the report has no verdict on run.publish: upgrade the cluster")
+		return param.Errorf(param.Invalid, "the report has no verdict on run.publish")
 	}
 	stored, err := o.Versions.Submit(ctx, versions.Entry{Model: model, Report: report, Logs: o.Dir}, o.settings, force)
 	if err != nil {

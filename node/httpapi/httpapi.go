@@ -59,7 +59,7 @@ type JobFollower interface {
 // ModelFetcher hands out the models that the cluster keeps.
 type ModelFetcher interface {
 	// FetchModel calls write with the pieces of the model's files, one file after the other. size is that of the whole
-	// file, or 0 if the node that keeps it is of an earlier release.
+	// file.
 	FetchModel(ctx context.Context, id string, write func(name string, size int64, piece []byte) error) error
 }
 

@@ -15,10 +15,13 @@ import (
 
 	"go.uber.org/goleak"
 
+	"parley/coordinator/report"
 	"parley/datashard/shardcache"
+	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/process/panics"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -103,6 +106,18 @@ func (f *fakeNode) FetchModel(_ context.Context, _ string, write func(string, in
 	return f.fetch(write)
 }
 
+// addEvent gives the job another event, in its history too.
+func (f *fakeNode) addEvent(line string) {
+	f.job.Events = append(f.job.Events, json.RawMessage(line))
+	var h report.History
+	for _, text := range f.job.Events {
+		var e artifact.Event
+		panics.Must(0, json.Unmarshal(text, &e))
+		h.Replay(e)
+	}
+	f.job.History = panics.Must(json.Marshal(h))
+}
+
 // handler is the endpoint of the node.
 func (f *fakeNode) handler() http.Handler {
 	return New(Config{Reporter: f, Controller: f, Follower: f, Models: f, Leads: func() bool { return true }, Node: "n1", Version: "1", Hosts: []string{"node1"},
@@ -136,7 +151,7 @@ func cluster() *fakeNode {
 		Lost: []Member{{Node: "n3", Roles: []string{"trainer"}, Workers: []string{}, Ranges: []string{}, Silent: 120, Cause: "its connection broke"},
 			{Node: "n4", Roles: []string{"ps"}, Workers: []string{}, Ranges: []string{}, Silent: 5, Drained: true}}}
 	f.job.Spec = json.RawMessage(`{"name":"j"}`)
-	f.job.Events = []json.RawMessage{json.RawMessage(`{"time":"2026-11-28T20:00:00Z","kind":"failure","message":"node n3 was lost","node":"n3"}`)}
+	f.addEvent(`{"time":"2026-11-28T20:00:00Z","kind":"failure","message":"node n3 was lost","node":"n3"}`)
 	return f
 }
 

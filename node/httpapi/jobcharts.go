@@ -41,9 +41,6 @@ func (p *jobView) Method() *kind.Method { return kind.Of(p.Job.Kind).MethodFor(p
 
 // LossName says what the job's loss is.
 func (p *jobView) LossName() string {
-	if p.FullBatch() && !p.Method().FullBatch() { // an older coordinator has not recorded the method
-		return "Training loss"
-	}
 	name := p.Method().Loss
 	return strings.ToUpper(name[:1]) + name[1:]
 }

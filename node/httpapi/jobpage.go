@@ -37,13 +37,7 @@ func (a *api) jobPageOf(q *http.Request, tab string) (*jobView, error) {
 		return nil, err
 	}
 	p := &jobView{pageData: a.page(q), Tab: tab, Job: j, Result: resultOf(j)}
-	if json.Unmarshal(j.History, &p.History) != nil { // the coordinator is of an earlier release
-		for _, line := range j.Events {
-			if e := (artifact.Event{}); json.Unmarshal(line, &e) == nil {
-				p.History.Replay(e)
-			}
-		}
-	}
+	_ = json.Unmarshal(j.History, &p.History) // without it the page has no charts
 	slices.Reverse(p.History.Groups)
 	return p, nil
 }

@@ -105,7 +105,7 @@ func BenchmarkFirstPage(b *testing.B) {
 func TestJobPage(t *testing.T) {
 	f := cluster()
 	f.job.Since = 2.5
-	f.job.Events = append(f.job.Events, json.RawMessage(`{"time":"2026-11-28T20:00:09Z","kind":"recovery","message":"rounds advance <again>"}`))
+	f.addEvent(`{"time":"2026-11-28T20:00:09Z","kind":"recovery","message":"rounds advance <again>"}`)
 	text := ask(f.handler(), "GET", "/jobs/j-1", "").Body.String()
 	checkText(t, text, `<title>j-1 · Parley</title>`, `<button id="stop"`, `!id="resume"`, `!id="download"`, `data-job="j-1" data-live`, `<dt>Time left</dt><dd>9 s`, `<dd>1 <small>of 4`, `>0.25 <small>this epoch`, `<dd>480`, `<dd>1.05 MB`,
 		`<bdi>n2</bdi></strong> (2.5 s): contributes to the round: worker 0`, `<bdi>a warning &lt;b&gt;</bdi>`, `Failure at 20:00:00:</strong> <bdi>node n3 was lost`,

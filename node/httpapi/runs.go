@@ -124,7 +124,7 @@ func fetchRun(ctx context.Context, from StatusReporter, id string) (*comparison.
 	return run, nil
 }
 
-// curvesOf returns the curves of a job. A coordinator of an earlier release sends none.
+// curvesOf returns the curves of a job.
 func curvesOf(j *Job) map[comparison.CurveID][]comparison.Point {
 	var digest report.Digest
 	json.Unmarshal(j.History, &digest)

@@ -45,7 +45,7 @@ type Member struct {
 	CertificateEnds int64  `json:"certificate_ends,omitempty"`
 	CertificateLate bool   `json:"certificate_late,omitempty"`
 	Version         string `json:"version,omitempty"` // of Parley
-	// What a node cannot measure is nil. Nodes of earlier releases report only their memory.
+	// What a node cannot measure is nil.
 	Memory  *Usage   `json:"memory,omitempty"` // bytes of the process, and those that it could get
 	CPU     *Usage   `json:"cpu,omitempty"`    // cores of the process
 	GPUs    *Usage   `json:"gpus,omitempty"`   // those with a model process, and all; nil without any
@@ -141,7 +141,7 @@ type Job struct {
 	File string `json:"-"`
 	// Utilization is artifact.Utilization as JSON. In a list, only the jobs that run and the latest others have it.
 	Utilization json.RawMessage `json:"-"`
-	// History is report.History as JSON, where one job is asked for and the coordinator's release has it.
+	// History is report.History as JSON, where one job is asked for.
 	History   json.RawMessage `json:"-"`
 	Submitted time.Time       `json:"submitted"`
 	Ended     time.Time       `json:"-"` // zero if the job is not over, or the coordinator does not say

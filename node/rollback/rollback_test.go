@@ -158,7 +158,7 @@ func testRefusals(t *testing.T, original *output) {
 	cancel()
 	refused(canceled, o, Request{To: 2}, param.KindOf(context.Canceled), "canceled")
 
-	check(checkpoint.Probe(ctx, o.store(), "clicks-2", true))
+	check(checkpoint.Announce(ctx, o.store(), "clicks-2", checkpoint.Owner{}))
 	release := checkpoint.Hold(o.store(), "clicks-2")
 	refused(ctx, o, Request{To: 2}, param.Invalid, "job clicks-2 seems to be running")
 	release()

@@ -74,7 +74,6 @@ func (m *Mirror) Notify() { clock.Wake(m.wake) }
 // are missing. After other errors it waits for the next checkpoint.
 func (m *Mirror) Run(ctx context.Context) {
 	// Show other commands that the job is running, as servers do. If the directory is unusable, copying will say so.
-	_ = checkpoint.Probe(ctx, m.local, string(m.id), true)
 	_ = checkpoint.Announce(ctx, m.local, m.id, m.owner)
 	defer checkpoint.Hold(m.local, m.id)()
 	for {

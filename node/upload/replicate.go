@@ -33,7 +33,7 @@ func (s *Checkpoints) Write(ctx context.Context, name string, write func(io.Writ
 	stamp := max(time.Now().Unix(), latestStamp(nodes, name)+1)
 	holders, err := s.replicate(ctx, nodes, name, stamp, write)
 	if holders == 0 {
-		return cmp.Or(err, param.Errorf(param.Full, "no node can hold checkpoints: upgrade the cluster"))
+		return cmp.Or(err, param.Errorf(param.Full, "no node can hold checkpoints"))
 	}
 	return nil
 }

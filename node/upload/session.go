@@ -15,8 +15,6 @@ import (
 	"time"
 
 	"github.com/zeebo/xxh3"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"parley/internal/artifact"
 	"parley/internal/job"
@@ -157,7 +155,7 @@ var errNoNodes = param.Errorf(param.Retryable, "no node has the role")
 
 // ask surveys the cluster, and returns the reports of the nodes with a role. If wait is set and no such node has joined
 // yet, it waits for one, unless the coordinator sees the path. It returns no reports and no error if the wait times
-// out, if the cluster's release has no uploads, or if access is denied, which submitting the job will report.
+// out, or if access is denied, which submitting the job will report.
 func (s *Session) ask(ctx context.Context, r *parleyv1.SurveyRequest, role string, wait bool) (nodes []*parleyv1.NodeReport, err error) {
 	wait = wait && !s.gaveUp
 	announce := sync.OnceFunc(func() { s.observer.Note("waiting for a node with the role " + role) })
@@ -174,7 +172,7 @@ func (s *Session) ask(ctx context.Context, r *parleyv1.SurveyRequest, role strin
 		}
 		return nil
 	})
-	if errors.Is(err, errNoNodes) || status.Code(err) == codes.Unimplemented || param.KindOf(err) == param.Denied {
+	if errors.Is(err, errNoNodes) || param.KindOf(err) == param.Denied {
 		s.gaveUp = true
 		return nil, nil
 	}

@@ -129,8 +129,8 @@ func (l *serverLink) run(ctx context.Context) {
 		}
 		switch { // errors that no retry can overcome
 		case status.Code(err) == codes.Unimplemented:
-			l.failAll(param.Errorf(param.Invalid, "the node at %s does not accept pulls and pushes: it runs another "+
-				"version of Parley, or a proxy in front of it does not pass on %s", l.address, rpc.ExchangeMethod))
+			l.failAll(param.Errorf(param.Invalid, "the node at %s does not accept pulls and pushes: it is no parameter "+
+				"server, or a proxy in front of it does not pass on %s", l.address, rpc.ExchangeMethod))
 		// A proxy between the nodes limits the size of what is sent.
 		case errors.Is(err, rpc.ErrProxyLimit):
 			l.failAll(param.Errorf(param.Invalid, "push to %s: %w", l.address, rpc.ErrProxyLimit))

@@ -10,7 +10,9 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
 
+	"parley/internal/net/protocol"
 	"parley/internal/net/rpc"
 	"parley/internal/net/wire"
 	"parley/internal/param"
@@ -57,6 +59,7 @@ func openRaw(t testing.TB, c *peer) *stream {
 		conn.Close()
 	}
 	t.Cleanup(end)
+	ctx = metadata.AppendToOutgoingContext(ctx, protocol.Header, protocol.Own.Encode())
 	s, err := parleyv1.NewExchangeClient(conn).Exchange(ctx)
 	if err != nil {
 		t.Fatal(err)

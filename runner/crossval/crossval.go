@@ -7,7 +7,6 @@ package crossval
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -46,9 +45,6 @@ func (f Fold) Open(ctx context.Context, r offline.Reader, s job.Source) (*offlin
 
 // Predict writes the predictions for the held-out rows of a dataset from Open to a new file.
 func (f Fold) Predict(ctx context.Context, d *offline.Dataset, path string) error {
-	if f.Report.Split != nil && f.Report.HoldoutKeys == nil {
-		return errors.New("the cluster does not report which rows data.split holds out: upgrade it")
-	}
 	file, err := os.Create(path)
 	if err != nil {
 		return err

@@ -10,8 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"parley/internal/job"
-	"parley/internal/net/protocol"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -65,6 +66,15 @@ type fleetJob struct {
 	checkpoints []string  // that are kept
 }
 
+// fleetEcho answers the dial-backs for all nodes of a fleet.
+type fleetEcho struct {
+	parleyv1.UnimplementedClusterServer
+}
+
+func (fleetEcho) Echo(_ context.Context, r *parleyv1.EchoRequest) (*parleyv1.EchoReply, error) {
+	return &parleyv1.EchoReply{Padding: r.GetPadding()}, nil
+}
+
 // startFleet has so many nodes register with one of several coordinators, until ctx ends. All of them say that they are at
 // one address of this process: a coordinator dials them back, and looks whether somebody is there when it misses one.
 func startFleet(ctx context.Context, nodes int, share share, coordinators ...string) (*fleet, error) {
@@ -73,8 +83,9 @@ func startFleet(ctx context.Context, nodes int, share share, coordinators ...str
 		return nil, err
 	}
 	f := &fleet{share: share, coordinators: coordinators, jobs: map[string]*fleetJob{}}
-	// A server without services answers a dial-back as the nodes of earlier releases do.
-	f.group.Go(func() { _ = rpc.NewServer(rpc.ServerConfig{Listener: door}).Run(ctx) })
+	register := func(r grpc.ServiceRegistrar) { parleyv1.RegisterClusterServer(r, fleetEcho{}) }
+	server := rpc.NewServer(rpc.ServerConfig{Listener: door, Services: []func(grpc.ServiceRegistrar){register}})
+	f.group.Go(func() { _ = server.Run(ctx) })
 	for i := range nodes {
 		n := &fleetNode{fleet: f, name: fmt.Sprintf("%s-%04x", door.Addr(), i), bind: door.Addr(), role: "trainer", inRack: inRack(i), beats: map[uint64]time.Time{}, works: map[string]*fleetWork{}}
 		if i%5 == 0 {
@@ -287,7 +298,7 @@ func (n *fleetNode) begins(out *rpc.Queue[*parleyv1.AgentMessage]) *parleyv1.Hel
 	defer n.mu.Unlock()
 	n.out = out
 	clear(n.beats)
-	h := &parleyv1.Hello{Node: n.name, Label: "parley", Roles: []string{n.role}, Bind: n.bind, Version: parleyVersion(), Protocol: protocol.Version, Rules: job.RunRules}
+	h := &parleyv1.Hello{Node: n.name, Label: "parley", Roles: []string{n.role}, Bind: n.bind, Version: parleyVersion()}
 	for id, w := range n.works {
 		w.told = 0
 		x := &parleyv1.Holding{Job: id, Era: w.era, Prepared: w.prepared, Ranges: slices.Sorted(maps.Keys(w.ranges))}

@@ -76,7 +76,7 @@ func TestTrainOnTable(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &found); err != nil || found.Rows != 30 || found.Table.Version != 0 {
 		t.Errorf("%v: %+v", err, found)
 	}
-	if out := p.ok("data", "profile", "people", "--job", "--as_of", "1970-01-01", "--select", "label,age"); !strings.Contains(out, "as_of: ") || !strings.Contains(out, "select: [label, age]") {
+	if out := p.ok("data", "profile", "people", "--job", "--as-of", "1970-01-01", "--select", "label,age"); !strings.Contains(out, "as_of: ") || !strings.Contains(out, "select: [label, age]") {
 		t.Errorf("the drafted job reads something else:\n%s", out)
 	}
 }

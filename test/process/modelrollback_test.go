@@ -179,7 +179,7 @@ func TestRollbackIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	id := found[0].Manifest.Job
-	if err := checkpoint.Probe(t.Context(), store, string(id), true); err != nil {
+	if err := checkpoint.Announce(t.Context(), store, id, checkpoint.Owner{}); err != nil {
 		t.Fatal(err)
 	}
 	stop := checkpoint.Hold(store, id)

@@ -196,7 +196,7 @@ func TestThisRepository(t *testing.T) {
 		{"examples/churn/customers.csv", ". ./test/process", "./ps"},
 		{"method/softmax/testdata/digits.svm.gz", "./node ./test/process", "python-tests"},
 		{"model/testdata/homes/model.json", "./serve ./examples/go ./node/httpapi/browsertest", "./ps"},
-		{"node/process.go", "./deploy/kubernetes/test ./tools/cabundle", "./ps"},
+		{"internal/net/protocol/protocol.go", "./deploy/kubernetes/test ./tools/cabundle", "./ps"},
 		{"node/httpapi/web/index.html", "./node/httpapi/browsertest ./internal/storage/source/s3test python-tests", "./ps"},
 		{"ps/range_test.go", "./ps ./internal/testing/samebits", "./node ./test/process python-tests"},
 		{"internal/linalg/dot.go", "./test/sim ./test/process neon-kernels generated-code", "python-lint"},

@@ -45,5 +45,5 @@ var knownReaders = map[string]inputs{
 	// The commands in README and in the guides use the examples and the experiments.
 	"test/process": {imports: []string{"cmd/parley"}, reads: []string{"examples", "experiments"}},
 	// It runs scripts/image.sh with a stand-in for the command.
-	"tools/cabundle": {reads: []string{"scripts", "deploy", "LICENSE", "node/process.go"}},
+	"tools/cabundle": {reads: []string{"scripts", "deploy", "LICENSE", "internal/net/protocol/protocol.go"}},
 }

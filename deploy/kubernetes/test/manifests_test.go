@@ -151,7 +151,7 @@ var kustomizations = []string{"..", "../job", "../indexed"}
 // TestImages checks that all pods run the version of this checkout. With the tag latest, nodes would pull the image at
 // every start.
 func TestImages(t *testing.T) {
-	version := regexp.MustCompile(`const Version = "(.*)"`).FindSubmatch(read(t, "../../../node/process.go"))[1]
+	version := regexp.MustCompile(`const Release = "(.*)"`).FindSubmatch(read(t, "../../../internal/net/protocol/protocol.go"))[1]
 	for _, dir := range kustomizations {
 		for name, pod := range podsOf(build(t, dir)) {
 			if got, want := pod.Spec.Containers[0].Image, "parley:"+string(version); got != want {

@@ -53,11 +53,10 @@ func (o *Output) Publish(ctx context.Context, p Publication, keep int) (int, err
 	}
 	s := p.Report.Stream
 	s.Version, s.PublishedRows = version, p.Report.Rows
-	if n := len(s.Versions); n > 0 { // an older coordinator lists none
-		s.Versions[n-1].Version = version
-		s.Versions = artifact.AddVersion(s.Versions[:n-1], s.Versions[n-1], keep)
-		s.Published = s.Versions[len(s.Versions)-1].Published
-	}
+	last := len(s.Versions) - 1
+	s.Versions[last].Version = version
+	s.Versions = artifact.AddVersion(s.Versions[:last], s.Versions[last], keep)
+	s.Published = s.Versions[len(s.Versions)-1].Published
 	if err := o.keepState(ctx, version, p); err != nil {
 		return 0, err
 	}

@@ -7,14 +7,10 @@ import (
 	"parley/internal/usermodel"
 )
 
-// namedFormat is the first version of model.json that may have a user's own model.
-const namedFormat = 8
-
 // namedTensors returns the tensors of a user's model. Its rows do not select parameters by their columns, so all keys are
 // in the tail. The empty tensor gives the layout the width 1, by which other code divides.
 func namedTensors(s ModelSizes) []Tensor {
 	none := columnWeights("", 0)
-	none.Format = namedFormat
 	return append([]Tensor{none}, s.Named...)
 }
 

@@ -36,8 +36,6 @@ type Tensor struct {
 	First int
 	// Untrained says that the optimizer does not change the tensor, so it is not regularized either.
 	Untrained bool
-	// Format is the lowest version of model.json that may have the tensor, or 0 for any.
-	Format int
 }
 
 // Elements returns the number of values.
@@ -85,7 +83,6 @@ func (s ModelSizes) withEffects(weights Tensor, outputs int) []Tensor {
 		return []Tensor{weights, behind("bias", outputs)}
 	}
 	effects := behind("effects", s.Effects, outputs)
-	effects.Format = 5
 	return []Tensor{weights, effects, behind("bias", outputs)}
 }
 
@@ -103,14 +100,12 @@ func factorTensors(s ModelSizes) []Tensor {
 // several ranges.
 func treeTensors(s ModelSizes) []Tensor {
 	trees := behind("trees", s.Words)
-	trees.Format = 7
 	return []Tensor{columnWeights("", s.Columns), trees, behind("bias", max(1, s.Outputs))}
 }
 
 // itemTensors returns the tensors of als, whose columns are the items.
 func itemTensors(s ModelSizes) []Tensor {
 	factors := columnRows("factors", s.Columns, s.Factors)
-	factors.Format = 6
 	return []Tensor{factors}
 }
 
@@ -122,7 +117,6 @@ func topicTensors(s ModelSizes) []Tensor {
 		return []Tensor{components, values, residuals}
 	}
 	mean := columnWeights("mean", s.Columns)
-	mean.Format = 6
 	return []Tensor{components, mean, values, behind("rows", 1), residuals, behind("", 1)}
 }
 

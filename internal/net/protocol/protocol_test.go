@@ -3,22 +3,26 @@ package protocol
 import (
 	"strings"
 	"testing"
+
+	"parley/internal/param"
 )
 
 func TestCheck(t *testing.T) {
-	for _, c := range []struct {
-		a, b     uint32
-		together bool
-	}{{1, 1, true}, {1, 2, true}, {2, 1, true}, {0, 1, false}, {1, 0, false}, {0, 0, false}, {1, 3, false}, {3, 1, false}} {
-		err := Check(Build{Node: "a", Release: "0.1.0", Version: c.a}, Build{Node: "b", Release: "0.2.0", Version: c.b})
-		if (err == nil) != c.together {
-			t.Errorf("versions %d and %d: %v", c.a, c.b, err)
-		}
-		if err != nil && (!strings.Contains(err.Error(), "0.1.0") || !strings.Contains(err.Error(), "0.2.0")) {
-			t.Errorf("the error does not name both versions: %v", err)
-		}
+	node := Build{Release: "1.2.0", Protocol: 7, Rules: 30}
+	if err := Check(node, Decode(node.Encode())); err != nil {
+		t.Errorf("the same build: %v", err)
 	}
-	if err := Check(Build{Node: "a", Version: 1}, Build{Node: "b", Version: 2}, Build{Node: "c", Version: 3}); err == nil || !strings.Contains(err.Error(), "c runs") {
-		t.Errorf("a node that is two versions behind one of the others: %v", err)
+	const sameRelease = "Parley 1.2.0 (protocol 7, training rules 30), but its caller runs Parley 1.2.0 "
+	for header, want := range map[string]string{
+		"1.2.1 7 30": "Parley 1.2.0, but its caller runs Parley 1.2.1:",
+		"":           "Parley 1.2.0, but its caller runs Parley 0.7.0 or earlier:",
+		"1.2.0 8 30": sameRelease + "(protocol 8, training rules 30)",
+		"1.2.0 7 29": sameRelease + "(protocol 7, training rules 29)",
+		"1.2.0 x":    sameRelease + "(protocol 0, training rules 0)",
+	} {
+		err := Check(node, Decode(header))
+		if param.KindOf(err) != param.Invalid || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v", header, err)
+		}
 	}
 }

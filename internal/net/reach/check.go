@@ -13,8 +13,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"parley/internal/net/rpc"
 	"parley/internal/param"
@@ -84,9 +82,6 @@ func echo(ctx context.Context, conn grpc.ClientConnInterface, request *parleyv1.
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	_, err := parleyv1.NewClusterClient(conn).Echo(ctx, request)
-	if status.Code(err) == codes.Unimplemented { // releases up to 0.6.0 lack the method, but they have answered
-		return nil
-	}
 	return err
 }
 

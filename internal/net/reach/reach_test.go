@@ -104,8 +104,8 @@ func TestCheck(t *testing.T) {
 	if f := Check(t.Context(), rpc.TCP{}, address, "n"); f != nil {
 		t.Errorf("a healthy node: %v", f)
 	}
-	if f := Check(t.Context(), rpc.TCP{}, serve(t, "127.0.0.1:0", nil), "n"); f != nil {
-		t.Errorf("a node of an earlier release: %v", f)
+	if f := Check(t.Context(), rpc.TCP{}, serve(t, "127.0.0.1:0", nil), "n"); f == nil {
+		t.Error("a server that is no node has passed")
 	}
 	if f := Check(t.Context(), rpc.TCP{}, address, "m"); !strings.Contains(f.GetError(), "another node answers there, n") {
 		t.Errorf("the address of another node: %v", f)

@@ -77,7 +77,7 @@ func TestCompressedRepliesAreSmall(t *testing.T) {
 		return countingConn{conn, &read}, err
 	}
 	conn, err := grpc.NewClient("passthrough:///"+serveCompressed(t, TCP{}, "127.0.0.1:0"), grpc.WithContextDialer(dialer),
-		grpc.WithTransportCredentials(insecure.NewCredentials()))
+		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithPerRPCCredentials(buildHeader{}))
 	if err != nil {
 		t.Fatal(err)
 	}

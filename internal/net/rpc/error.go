@@ -47,7 +47,7 @@ var byCode = map[codes.Code]param.ErrorKind{
 	codes.DeadlineExceeded: param.Retryable,
 	codes.Aborted:          param.Retryable,
 	codes.InvalidArgument:  param.Invalid,
-	codes.Unimplemented:    param.Invalid, // a peer of another version, or no Parley at all
+	codes.Unimplemented:    param.Invalid, // a node without the role, or no Parley at all
 	// grpc-go uses this code for a message larger than MaxMessage, so a retry would not help.
 	codes.ResourceExhausted: param.Invalid,
 	codes.PermissionDenied:  param.Denied,

@@ -22,6 +22,7 @@ func serverInterceptors(log *slog.Logger, guard Authorizer) interceptors {
 		guard = func(ctx context.Context, _ string) (context.Context, error) { return ctx, nil }
 	}
 	return interceptors{
+		log: log,
 		unary: func(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (resp any, err error) {
 			defer recovered(log, info.FullMethod, &err)
 			if ctx, err = guard(ctx, info.FullMethod); err == nil {

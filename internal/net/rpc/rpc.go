@@ -16,6 +16,7 @@ package rpc
 import (
 	"errors"
 	"io"
+	"log/slog"
 	"time"
 
 	"google.golang.org/grpc"
@@ -102,6 +103,7 @@ type serverEngine interface {
 type interceptors struct {
 	unary  grpc.UnaryServerInterceptor
 	stream grpc.StreamServerInterceptor
+	log    *slog.Logger // for those that a network adds
 }
 
 // noReplyMetadata completes a grpc.ClientStream or grpc.ServerStream. No service of Parley sends headers or trailers.

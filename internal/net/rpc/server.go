@@ -19,7 +19,7 @@ type ServerConfig struct {
 	Services []func(grpc.ServiceRegistrar)
 	// Guard authorizes each call and returns its handler's context. nil allows everything.
 	Guard Authorizer
-	// Logger gets panics, with their stack. The default discards.
+	// Logger gets panics, with their stack, and the refusals of other releases. The default discards.
 	Logger *slog.Logger
 	// Grace is how long open calls may go on after Run's context has ended.
 	// More lets long calls finish, and delays the end of the process by as much

@@ -120,6 +120,7 @@ func (t TCP) dialOptions(class Class) []grpc.DialOption {
 	return []grpc.DialOption{
 		grpc.WithTransportCredentials(connRecordingCredentials{insecure.NewCredentials()}), // connect does the TLS handshake
 		grpc.WithPerRPCCredentials(serverCheck(t.Callee)),
+		grpc.WithPerRPCCredentials(buildHeader{}),
 		grpc.WithNoProxy(), // peers are addressed directly, whatever the environment says
 		grpc.WithDisableServiceConfig(),
 		grpc.WithIdleTimeout(0),
@@ -170,9 +171,11 @@ func (l *tcpListener) Close() error { return l.close() }
 // port, so it has the windows of Data and the timeout of Session. Its buffers are small, since a coordinator has a
 // connection for each node of its cluster.
 func (l *tcpListener) engine(in interceptors) serverEngine {
+	builds := &buildGuard{log: in.log}
 	return &tcpEngine{lis: l.lis, Server: grpc.NewServer(
 		grpc.Creds(serverCredentials{insecure.NewCredentials(), l.network.Security}),
-		grpc.UnaryInterceptor(in.unary), grpc.ChainStreamInterceptor(in.stream, l.network.interceptExchange),
+		grpc.ChainUnaryInterceptor(in.unary, builds.unary),
+		grpc.ChainStreamInterceptor(in.stream, builds.stream, l.network.interceptExchange),
 		grpc.StaticStreamWindowSize(dataWindow), grpc.StaticConnWindowSize(dataWindow),
 		grpc.ReadBufferSize(controlBuffer), grpc.WriteBufferSize(serverBuffer),
 		experimental.BufferPool(&wire.Buffers), grpc.ForceServerCodecV2(bufferedCodec),

@@ -113,10 +113,10 @@ func (f *dirStore) Write(ctx context.Context, name string, write func(io.Writer)
 	return nil
 }
 
-// isMarker reports whether a file is that of Probe or Announce. These mean nothing once their job has ended,
+// isMarker reports whether a file is a probe file. These mean nothing once their job has ended,
 // so they need not survive a crash, and syncing them would be a large part of a short job's time.
 func isMarker(name string) bool {
-	return strings.HasPrefix(name, probePrefix) || strings.HasPrefix(name, ownerPrefix)
+	return strings.HasPrefix(name, probePrefix)
 }
 
 // createTemporary creates the file temp that is to become path, and its directory. Remove deletes a directory with its

@@ -214,7 +214,7 @@ func TestFullDisk(t *testing.T) {
 func TestMarkersAreNotSynced(t *testing.T) {
 	for _, operation := range []string{"sync", "sync folder"} {
 		s := &dirStore{dir: t.TempDir(), disk: &faulty{fail: operation, err: errors.New("synced")}}
-		err := errors.Join(Probe(t.Context(), s, "a-1", true), Announce(t.Context(), s, "a-1", Owner{}), Probe(t.Context(), s, "a-1", false), EndProbe(t.Context(), s, "a-1"))
+		err := errors.Join(Announce(t.Context(), s, "a-1", Owner{}), Probe(t.Context(), s, "a-1"), EndProbe(t.Context(), s, "a-1"))
 		if err != nil {
 			t.Errorf("%s: %v", operation, err)
 		}

@@ -45,7 +45,7 @@ func RemoveObsolete(ctx context.Context, s Store, d Delivered) error {
 		if held, unknown := probeHeld(s, id); held || unknown != nil {
 			return nil
 		}
-		if verifyProbe(ctx, s, ownerPrefix+string(id), d.Owner.text()) == nil {
+		if d.Owner.hasAnnounced(ctx, s, id) {
 			earlier = append(earlier, id)
 		}
 	}

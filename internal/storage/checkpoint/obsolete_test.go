@@ -17,7 +17,7 @@ import (
 
 // TestRemoveObsolete: a job has been killed with the checkpoint of version 1, and a part of version 2.
 func TestRemoveObsolete(t *testing.T) {
-	everything := []string{"1-a-1", "2-a-1", "owner-a-1", "probe-a-1"}
+	everything := []string{"1-a-1", "2-a-1", "probe-a-1"}
 	newPlan := tenant{id: "a-2", output: "/a", plan: "q"}
 	rerun := tenant{id: "a-2", output: "/a", plan: "p"}
 	for name, c := range map[string]struct {
@@ -34,7 +34,7 @@ func TestRemoveObsolete(t *testing.T) {
 		"its own files":        {later: first, want: everything},
 		"the first job runs":   {later: rerun, alive: true, want: everything},
 		"another job may read it": {later: rerun, other: true,
-			want: []string{"1-a-1", "2-a-1", "owner-a-1", "owner-b-3", "probe-a-1", "probe-b-3"}},
+			want: []string{"1-a-1", "2-a-1", "probe-a-1", "probe-b-3"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

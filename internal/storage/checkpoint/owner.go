@@ -61,15 +61,6 @@ func (o Owner) named(id param.JobID) bool {
 
 func (o Owner) text() string { return o.name + "\n" + o.output + "\n" }
 
-// Announce records the owner of a job that begins, for [Resumable]: the job has no manifest yet that
-// would tell it. [EndProbe] removes the file. It does nothing in a store without locks.
-func Announce(ctx context.Context, s Store, id param.JobID, owner Owner) error {
-	if _, locks := s.(*dirStore); !locks {
-		return nil
-	}
-	return s.Write(ctx, ownerPrefix+string(id), Text(owner.text()))
-}
-
 // jobOf returns the job in a name of Dir.
 func jobOf(dir string) param.JobID {
 	_, id, _ := strings.Cut(dir, "-")
@@ -157,7 +148,7 @@ func listIdleStore(ctx context.Context, s Store, id param.JobID, owner Owner) (*
 		}
 		i := slices.IndexFunc(c.probes, func(other param.JobID) bool {
 			held, _ := probeHeld(s, other) // if the store has no locks, assume that the other job has ended
-			return other != id && held && verifyProbe(ctx, s, ownerPrefix+string(other), owner.text()) == nil
+			return other != id && held && owner.hasAnnounced(ctx, s, other)
 		})
 		switch {
 		case i < 0:

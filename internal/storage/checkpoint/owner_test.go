@@ -55,9 +55,6 @@ func (j tenant) part(t *testing.T, s Store, v param.Version) Part {
 // start writes and holds the probe file, as a server does.
 func (j tenant) start(t *testing.T, s Store) (kill func()) {
 	t.Helper()
-	if err := Probe(t.Context(), s, string(j.id), true); err != nil {
-		t.Fatal(err)
-	}
 	if err := Announce(t.Context(), s, j.id, OwnerOf(j.spec())); err != nil {
 		t.Fatal(err)
 	}

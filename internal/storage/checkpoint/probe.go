@@ -19,8 +19,6 @@ var tokens = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
 const (
 	longestToken = 200
 	probePrefix  = "probe-"
-	// The owner has a file of its own, because older releases expect the probe file to contain only its token.
-	ownerPrefix = "owner-"
 )
 
 func probeFile(token string) (string, error) {
@@ -30,25 +28,36 @@ func probeFile(token string) (string, error) {
 	return probePrefix + token, nil
 }
 
-// Probe checks before training that nodes share the store. With write it creates a file named after the token, which
-// must be new. Without, it looks for that file from another node.
-func Probe(ctx context.Context, s Store, token string, write bool) error {
-	name, err := probeFile(token)
+// Announce writes the probe file of a job that begins, which other nodes look for with [Probe]. The file has the job's
+// ID, and its owner for [Resumable]: the job has no manifest yet that would tell it. [EndProbe] removes the file.
+func Announce(ctx context.Context, s Store, id param.JobID, owner Owner) error {
+	name, err := probeFile(string(id))
 	if err != nil {
 		return err
 	}
-	if write {
-		err = s.Write(ctx, name, Text(token))
-		if err != nil {
-			return param.Errorf(param.KindOf(err), "checkpoints cannot be written to %s: %w", storeName(s), err)
-		}
-		return nil
+	err = s.Write(ctx, name, Text(string(id)+"\n"+owner.text()))
+	if err != nil {
+		return param.Errorf(param.KindOf(err), "checkpoints cannot be written to %s: %w", storeName(s), err)
 	}
-	return verifyProbe(ctx, s, name, token)
+	return nil
 }
 
-// verifyProbe checks that a file has the expected content.
-func verifyProbe(ctx context.Context, s Store, name, token string) error {
+// Probe checks before training that this node shares the store with the one that has called [Announce].
+func Probe(ctx context.Context, s Store, id param.JobID) error {
+	return verifyProbe(ctx, s, id, string(id)+"\n")
+}
+
+// hasAnnounced reports whether the probe file of a job names this owner.
+func (o Owner) hasAnnounced(ctx context.Context, s Store, id param.JobID) bool {
+	return verifyProbe(ctx, s, id, string(id)+"\n"+o.text()) == nil
+}
+
+// verifyProbe checks that the probe file of a job begins with some lines.
+func verifyProbe(ctx context.Context, s Store, id param.JobID, lines string) error {
+	name, err := probeFile(string(id))
+	if err != nil {
+		return err
+	}
 	in, err := s.Open(ctx, name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return param.Errorf(param.Invalid, "%s is not shared with the other nodes: it lacks the file %s that one of them wrote; set run.checkpoint.to to a directory shared by all servers, or to an s3:// prefix (%w)", storeName(s), name, err)
@@ -57,11 +66,11 @@ func verifyProbe(ctx context.Context, s Store, name, token string) error {
 		return param.Errorf(param.KindOf(err), "checkpoints cannot be read from %s: %w", storeName(s), err)
 	}
 	defer in.Close() // it was only read
-	text, err := io.ReadAll(io.LimitReader(in, int64(len(token))+1))
+	text, err := io.ReadAll(io.LimitReader(in, int64(len(lines))))
 	if err != nil {
 		return param.Errorf(param.KindOf(err), "checkpoints cannot be read from %s: %w", storeName(s), err)
 	}
-	if string(text) != token {
+	if string(text) != lines {
 		return param.Errorf(param.Corrupt, "%s returns different data than was written: %s holds %q", storeName(s), name, text)
 	}
 	return nil
@@ -117,14 +126,11 @@ func openProbe(s Store, id param.JobID, flag int) (*os.File, error) {
 	return os.OpenFile(path, flag, 0)
 }
 
-// EndProbe removes the file of a probe, and that of [Announce]. It is no error if there is none.
+// EndProbe removes the probe file of a job. It is no error if there is none.
 func EndProbe(ctx context.Context, s Store, token string) error {
 	name, err := probeFile(token)
 	if err != nil {
 		return err
 	}
-	if _, locks := s.(*dirStore); locks {
-		err = s.Remove(ctx, ownerPrefix+token)
-	}
-	return errors.Join(err, s.Remove(ctx, name))
+	return s.Remove(ctx, name)
 }

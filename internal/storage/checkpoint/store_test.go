@@ -90,26 +90,26 @@ func TestPrune(t *testing.T) {
 func TestProbe(t *testing.T) {
 	dir := t.TempDir()
 	mine, other := Folder(dir), Folder(filepath.Join(dir, "other"))
-	if err := Probe(t.Context(), mine, "n1", true); err != nil {
+	if err := Announce(t.Context(), mine, "n1", Owner{}); err != nil {
 		t.Fatal(err)
 	}
-	if err := Probe(t.Context(), mine, "n1", false); err != nil {
+	if err := Probe(t.Context(), mine, "n1"); err != nil {
 		t.Error(err)
 	}
-	if err := Probe(t.Context(), other, "n1", false); param.KindOf(err) != param.Invalid || !strings.Contains(err.Error(), "is not shared with the other nodes") {
+	if err := Probe(t.Context(), other, "n1"); param.KindOf(err) != param.Invalid || !strings.Contains(err.Error(), "is not shared with the other nodes") {
 		t.Error(err)
 	}
 	if err := EndProbe(t.Context(), mine, "n1"); err != nil {
 		t.Error(err)
 	}
-	if err := Probe(t.Context(), mine, "../x", true); param.KindOf(err) != param.Invalid {
+	if err := Announce(t.Context(), mine, "../x", Owner{}); param.KindOf(err) != param.Invalid {
 		t.Error(err)
 	}
 	file := filepath.Join(dir, "file")
 	if err := os.WriteFile(file, nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if err := Probe(t.Context(), Folder(file), "n1", true); param.KindOf(err) != param.Invalid || !strings.Contains(err.Error(), "cannot be written to") {
+	if err := Announce(t.Context(), Folder(file), "n1", Owner{}); param.KindOf(err) != param.Invalid || !strings.Contains(err.Error(), "cannot be written to") {
 		t.Error(err)
 	}
 }

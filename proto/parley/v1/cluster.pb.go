@@ -124,7 +124,7 @@ type DescribeRequest struct {
 	Label         string                 `protobuf:"bytes,1,opt,name=label,proto3" json:"label,omitempty"` // of the asker's cluster when it wants to join; empty for clients
 	Node          string                 `protobuf:"bytes,2,opt,name=node,proto3" json:"node,omitempty"`   // the asker, when it wants to join; so are the next two
 	Version       string                 `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`
-	Protocol      uint32                 `protobuf:"varint,4,opt,name=protocol,proto3" json:"protocol,omitempty"`
+	Protocol      uint32                 `protobuf:"varint,4,opt,name=protocol,proto3" json:"protocol,omitempty"` // by which the releases up to 0.7.0 refuse a node; later ones read protocol.Header
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -193,12 +193,12 @@ type DescribeReply struct {
 	Label         string                 `protobuf:"bytes,2,opt,name=label,proto3" json:"label,omitempty"`
 	Gossip        string                 `protobuf:"bytes,3,opt,name=gossip,proto3" json:"gossip,omitempty"`           // address to join by
 	Coordinator   string                 `protobuf:"bytes,4,opt,name=coordinator,proto3" json:"coordinator,omitempty"` // bind address of the coordinator; empty when there is none
-	Version       string                 `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
+	Version       string                 `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`         // with protocol and rules, the node's protocol.Build
 	Members       []*Member              `protobuf:"bytes,6,rep,name=members,proto3" json:"members,omitempty"`
 	Protocol      uint32                 `protobuf:"varint,7,opt,name=protocol,proto3" json:"protocol,omitempty"`
-	Waits         string                 `protobuf:"bytes,8,opt,name=waits,proto3" json:"waits,omitempty"`   // what a coordinator of a group waits for, if it knows no leader
-	Group         []string               `protobuf:"bytes,9,rep,name=group,proto3" json:"group,omitempty"`   // bind addresses of the coordinators that remember the jobs together, if there are such
-	Rules         uint32                 `protobuf:"varint,10,opt,name=rules,proto3" json:"rules,omitempty"` // as in Hello
+	Waits         string                 `protobuf:"bytes,8,opt,name=waits,proto3" json:"waits,omitempty"` // what a coordinator of a group waits for, if it knows no leader
+	Group         []string               `protobuf:"bytes,9,rep,name=group,proto3" json:"group,omitempty"` // bind addresses of the coordinators that remember the jobs together, if there are such
+	Rules         uint32                 `protobuf:"varint,10,opt,name=rules,proto3" json:"rules,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1457,12 +1457,12 @@ type JobStatus struct {
 	Data       string    `protobuf:"bytes,57,opt,name=data,proto3" json:"data,omitempty"`                       // where its rows are, without secrets
 	Score      *JobScore `protobuf:"bytes,58,opt,name=score,proto3" json:"score,omitempty"`                     // of a job that is done
 	History    []byte    `protobuf:"bytes,59,opt,name=history,proto3" json:"history,omitempty"`                 // JSON of report.History, if it was asked for
-	Activity   *Activity `protobuf:"bytes,60,opt,name=activity,proto3" json:"activity,omitempty"`               // unset if the job stands still, for streams, and in releases up to 0.4.0
+	Activity   *Activity `protobuf:"bytes,60,opt,name=activity,proto3" json:"activity,omitempty"`               // unset if the job stands still, and for streams
 	Store      string    `protobuf:"bytes,61,opt,name=store,proto3" json:"store,omitempty"`                     // why the owner is blocked on a data store; empty if it is not
 	InRound    bool      `protobuf:"varint,62,opt,name=in_round,json=inRound,proto3" json:"in_round,omitempty"` // it only waits for its nodes to train or restore a round
 	File       string    `protobuf:"bytes,63,opt,name=file,proto3" json:"file,omitempty"`                       // as in SubmitRequest, where one job is asked for
 	Validation *JobScore `protobuf:"bytes,64,opt,name=validation,proto3" json:"validation,omitempty"`           // of the last epoch that was validated
-	Ended      int64     `protobuf:"varint,65,opt,name=ended,proto3" json:"ended,omitempty"`                    // when, in milliseconds since 1970; 0: not yet over, or a release up to 0.5.0
+	Ended      int64     `protobuf:"varint,65,opt,name=ended,proto3" json:"ended,omitempty"`                    // when, in milliseconds since 1970; 0: not yet over
 	// Whether the model of a job that is done has become a version of its output. It is unset without run.publish, for a
 	// stream whose last model was published, and for a model that has passed but is not in the output yet.
 	Published     *bool  `protobuf:"varint,66,opt,name=published,proto3,oneof" json:"published,omitempty"`
@@ -2491,7 +2491,7 @@ type FetchReply struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Data  []byte                 `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
-	Size  int64                  `protobuf:"varint,50,opt,name=size,proto3" json:"size,omitempty"` // of a model's whole file; 0: unknown
+	Size  int64                  `protobuf:"varint,50,opt,name=size,proto3" json:"size,omitempty"` // of a model's whole file
 	// The distance from the end of the file's previous piece to the start of this one. It is 0 unless the request is early.
 	Seek          int64 `protobuf:"zigzag64,51,opt,name=seek,proto3" json:"seek,omitempty"`
 	unknownFields protoimpl.UnknownFields

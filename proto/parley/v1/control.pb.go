@@ -450,9 +450,7 @@ type Hello struct {
 	Bind          string                 `protobuf:"bytes,4,opt,name=bind,proto3" json:"bind,omitempty"` // where the node can be dialled
 	Version       string                 `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
 	Holds         []*Holding             `protobuf:"bytes,6,rep,name=holds,proto3" json:"holds,omitempty"`        // work of an earlier session
-	Protocol      uint32                 `protobuf:"varint,7,opt,name=protocol,proto3" json:"protocol,omitempty"` // that the node speaks; 0: an old build
-	Pieces        bool                   `protobuf:"varint,8,opt,name=pieces,proto3" json:"pieces,omitempty"`     // it understands Piece
-	Rules         uint32                 `protobuf:"varint,9,opt,name=rules,proto3" json:"rules,omitempty"`       // its job.RunRules; 0: a release up to 0.2.1
+	Protocol      uint32                 `protobuf:"varint,7,opt,name=protocol,proto3" json:"protocol,omitempty"` // as in DescribeRequest
 	Cores         float64                `protobuf:"fixed64,20,opt,name=cores,proto3" json:"cores,omitempty"`     // that it may use, a fraction under a CPU quota; 0: unknown
 	Counters      *Counters              `protobuf:"bytes,21,opt,name=counters,proto3" json:"counters,omitempty"`
 	MemoryLimit   int64                  `protobuf:"varint,23,opt,name=memory_limit,json=memoryLimit,proto3" json:"memory_limit,omitempty"` // bytes that the node may use if no other program uses any; 0: unknown
@@ -537,20 +535,6 @@ func (x *Hello) GetHolds() []*Holding {
 func (x *Hello) GetProtocol() uint32 {
 	if x != nil {
 		return x.Protocol
-	}
-	return 0
-}
-
-func (x *Hello) GetPieces() bool {
-	if x != nil {
-		return x.Pieces
-	}
-	return false
-}
-
-func (x *Hello) GetRules() uint32 {
-	if x != nil {
-		return x.Rules
 	}
 	return 0
 }
@@ -1039,7 +1023,7 @@ type Counters struct {
 	Sent          int64                  `protobuf:"varint,3,opt,name=sent,proto3" json:"sent,omitempty"`        // bytes of the node's network interface; 0 on loopback
 	Received      int64                  `protobuf:"varint,4,opt,name=received,proto3" json:"received,omitempty"`
 	MachineIdle   int64                  `protobuf:"varint,5,opt,name=machine_idle,json=machineIdle,proto3" json:"machine_idle,omitempty"` // nanoseconds for which the cores that the process may use were idle, summed; 0 if unknown
-	Uptime        int64                  `protobuf:"varint,6,opt,name=uptime,proto3" json:"uptime,omitempty"`                              // nanoseconds of the node's clock at which they were read; 0 in releases up to 0.5.0
+	Uptime        int64                  `protobuf:"varint,6,opt,name=uptime,proto3" json:"uptime,omitempty"`                              // nanoseconds of the node's clock at which they were read
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4087,9 +4071,6 @@ func (*CoordinatorMessage_Stream) isCoordinatorMessage_Body() {}
 type Welcome struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"` // the coordinator's
-	Version       string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
-	Protocol      uint32                 `protobuf:"varint,3,opt,name=protocol,proto3" json:"protocol,omitempty"` // as in Hello
-	Pieces        bool                   `protobuf:"varint,4,opt,name=pieces,proto3" json:"pieces,omitempty"`     // as in Hello
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4129,27 +4110,6 @@ func (x *Welcome) GetNode() string {
 		return x.Node
 	}
 	return ""
-}
-
-func (x *Welcome) GetVersion() string {
-	if x != nil {
-		return x.Version
-	}
-	return ""
-}
-
-func (x *Welcome) GetProtocol() uint32 {
-	if x != nil {
-		return x.Protocol
-	}
-	return 0
-}
-
-func (x *Welcome) GetPieces() bool {
-	if x != nil {
-		return x.Pieces
-	}
-	return false
 }
 
 type HeartbeatAck struct {
@@ -5092,7 +5052,6 @@ type CopyOrder struct {
 	Forget        bool                   `protobuf:"varint,6,opt,name=forget,proto3" json:"forget,omitempty"` // the server has the copy itself, and is to drop it
 	View          uint32                 `protobuf:"varint,7,opt,name=view,proto3" json:"view,omitempty"`     // of the copy; 0: of all copies that are to be dropped
 	Whole         bool                   `protobuf:"varint,8,opt,name=whole,proto3" json:"whole,omitempty"`   // no worker has heard anything of the range as it is there
-	Older         bool                   `protobuf:"varint,9,opt,name=older,proto3" json:"older,omitempty"`   // the other server speaks an older version of the protocol
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5179,13 +5138,6 @@ func (x *CopyOrder) GetView() uint32 {
 func (x *CopyOrder) GetWhole() bool {
 	if x != nil {
 		return x.Whole
-	}
-	return false
-}
-
-func (x *CopyOrder) GetOlder() bool {
-	if x != nil {
-		return x.Older
 	}
 	return false
 }
@@ -6386,7 +6338,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x06remark\x18\x15 \x01(\v2\x11.parley.v1.RemarkH\x00R\x06remark\x121\n" +
 	"\brecalled\x18\x16 \x01(\v2\x13.parley.v1.RecalledH\x00R\brecalled\x121\n" +
 	"\x06stream\x18( \x01(\v2\x17.parley.v1.StreamReportH\x00R\x06streamB\x06\n" +
-	"\x04body\"\xa1\x03\n" +
+	"\x04body\"\xff\x02\n" +
 	"\x05Hello\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x12\x14\n" +
@@ -6394,14 +6346,13 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x04bind\x18\x04 \x01(\tR\x04bind\x12\x18\n" +
 	"\aversion\x18\x05 \x01(\tR\aversion\x12(\n" +
 	"\x05holds\x18\x06 \x03(\v2\x12.parley.v1.HoldingR\x05holds\x12\x1a\n" +
-	"\bprotocol\x18\a \x01(\rR\bprotocol\x12\x16\n" +
-	"\x06pieces\x18\b \x01(\bR\x06pieces\x12\x14\n" +
-	"\x05rules\x18\t \x01(\rR\x05rules\x12\x14\n" +
+	"\bprotocol\x18\a \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05cores\x18\x14 \x01(\x01R\x05cores\x12/\n" +
 	"\bcounters\x18\x15 \x01(\v2\x13.parley.v1.CountersR\bcounters\x12!\n" +
 	"\fmemory_limit\x18\x17 \x01(\x03R\vmemoryLimit\x12\x12\n" +
 	"\x04gpus\x18\x19 \x01(\rR\x04gpus\x122\n" +
-	"\vpredecessor\x18\x18 \x01(\v2\x10.parley.v1.DeathR\vpredecessorJ\x04\b\x16\x10\x17\"?\n" +
+	"\vpredecessor\x18\x18 \x01(\v2\x10.parley.v1.DeathR\vpredecessorJ\x04\b\b\x10\tJ\x04\b\t\x10\n" +
+	"J\x04\b\x16\x10\x17\"?\n" +
 	"\x05Death\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\"\n" +
 	"\rout_of_memory\x18\x02 \x01(\bR\voutOfMemory\"O\n" +
@@ -6722,12 +6673,9 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x06absent\x18\x19 \x01(\v2\x11.parley.v1.AbsentH\x00R\x06absent\x12+\n" +
 	"\x06recall\x18\x1a \x01(\v2\x11.parley.v1.RecallH\x00R\x06recall\x120\n" +
 	"\x06stream\x18( \x01(\v2\x16.parley.v1.StreamOrderH\x00R\x06streamB\x06\n" +
-	"\x04body\"k\n" +
+	"\x04body\"#\n" +
 	"\aWelcome\x12\x12\n" +
-	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
-	"\aversion\x18\x02 \x01(\tR\aversion\x12\x1a\n" +
-	"\bprotocol\x18\x03 \x01(\rR\bprotocol\x12\x16\n" +
-	"\x06pieces\x18\x04 \x01(\bR\x06pieces\"\xbe\x01\n" +
+	"\x04node\x18\x01 \x01(\tR\x04nodeJ\x04\b\x02\x10\x05\"\xbe\x01\n" +
 	"\fHeartbeatAck\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x12#\n" +
 	"\rdrain_delayed\x18\x02 \x01(\bR\fdrainDelayed\x12\x1d\n" +
@@ -6812,7 +6760,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05range\x18\x02 \x01(\rR\x05range\x12\x0e\n" +
 	"\x02to\x18\x03 \x01(\tR\x02to\x12\x12\n" +
-	"\x04spec\x18\x04 \x01(\fR\x04spec\"\xc7\x01\n" +
+	"\x04spec\x18\x04 \x01(\fR\x04spec\"\xb7\x01\n" +
 	"\tCopyOrder\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05range\x18\x02 \x01(\rR\x05range\x12\x0e\n" +
@@ -6821,8 +6769,8 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x06ranges\x18\x05 \x01(\rR\x06ranges\x12\x16\n" +
 	"\x06forget\x18\x06 \x01(\bR\x06forget\x12\x12\n" +
 	"\x04view\x18\a \x01(\rR\x04view\x12\x14\n" +
-	"\x05whole\x18\b \x01(\bR\x05whole\x12\x14\n" +
-	"\x05older\x18\t \x01(\bR\x05older\"I\n" +
+	"\x05whole\x18\b \x01(\bR\x05wholeJ\x04\b\t\x10\n" +
+	"\"I\n" +
 	"\aPromote\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
 	"\x06copies\x18\x02 \x03(\rR\x06copies\x12\x14\n" +

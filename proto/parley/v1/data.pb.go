@@ -274,7 +274,7 @@ func (x *ReadRequest) GetResumption() bool {
 type ReadReply struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Version uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
-	// Little-endian float32s. On the wire these are the packed floats that earlier releases send and expect, but bytes are
+	// Little-endian float32s. On the wire these equal packed floats, but bytes are
 	// copied at once.
 	Weights []byte `protobuf:"bytes,2,opt,name=weights,proto3" json:"weights,omitempty"`
 	// If the request has hi: the columns of the weights, and the range's lowest key and keys of a column.

@@ -13,7 +13,7 @@ func init() {
 	if os.Getenv("PARLEY_TEST_SMALL_SAMPLE") != "" {
 		survey.DraftLimit.Rows = 50_000
 	}
-	if os.Getenv("PARLEY_TEST_NEXT_PROTOCOL") != "" {
-		protocol.Version++
+	if os.Getenv("PARLEY_TEST_EARLIER_RELEASE") != "" {
+		protocol.Own.Release = "0.0.1"
 	}
 }

@@ -85,13 +85,13 @@ func TestCheckpoints(t *testing.T) {
 func TestProbe(t *testing.T) {
 	b := bucket(t)
 	s, other := prefix(t, remote(t, gateway), b+"/run"), prefix(t, remote(t, gateway), b+"/other")
-	if err := checkpoint.Probe(t.Context(), s, "x1", true); err != nil {
+	if err := checkpoint.Announce(t.Context(), s, "x1", checkpoint.Owner{}); err != nil {
 		t.Fatal(err)
 	}
-	if err := checkpoint.Probe(t.Context(), s, "x1", false); err != nil {
+	if err := checkpoint.Probe(t.Context(), s, "x1"); err != nil {
 		t.Error(err)
 	}
-	err := checkpoint.Probe(t.Context(), other, "x1", false)
+	err := checkpoint.Probe(t.Context(), other, "x1")
 	if param.KindOf(err) != param.Invalid || !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), b+"/other is not shared with the other nodes") {
 		t.Error(err)
 	}
@@ -130,7 +130,7 @@ func TestCheckpointErrors(t *testing.T) {
 		if found, _, err := checkpoint.Complete(context.Background(), c.s); param.KindOf(err) != c.kind || found != nil {
 			t.Errorf("%s: complete: %v", name, err)
 		}
-		if err := checkpoint.Probe(context.Background(), c.s, "x", true); param.KindOf(err) != c.kind || !strings.Contains(err.Error(), "cannot be written to") {
+		if err := checkpoint.Announce(context.Background(), c.s, "x", checkpoint.Owner{}); param.KindOf(err) != c.kind || !strings.Contains(err.Error(), "cannot be written to") {
 			t.Errorf("%s: probe: %v", name, err)
 		}
 	}
