@@ -182,7 +182,12 @@ job=$(as_user train /shared/job.yaml "${run[@]}" run.checkpoint.to=/shared/check
 within 60 "the job's start" job_is training
 
 echo "== upgrade while the job runs"
-for machine in one two three; do on "$machine" apt-get install -qq /shared/new.deb >/dev/null 2>&1; done
+for machine in one two three; do on "$machine" systemctl stop parley; done # the coordinator first
+each apt-get install -qq /shared/new.deb >/dev/null 2>&1
+for machine in one two three; do
+	if on "$machine" pidof parley; then fail "the upgrade has started the agent"; fi
+done
+each systemctl start parley
 within 30 "the cluster after the upgrade" cluster_of 3
 on two grep -q -- --join /etc/default/parley || fail "the upgrade has changed the settings"
 within 30 "the job after the upgrade" job_is training
@@ -213,6 +218,10 @@ on rpm parley health >/dev/null || fail "the agent of the .rpm is not ready"
 before=$(on rpm pidof parley)
 on rpm rpm --upgrade --force --nodeps /shared/new.rpm
 [ "$(on rpm pidof parley)" != "$before" ] || fail "the upgrade has not restarted the agent"
+on rpm systemctl stop parley
+on rpm rpm --upgrade --force --nodeps /shared/new.rpm
+if on rpm pidof parley; then fail "the upgrade has started the agent of the .rpm"; fi
+on rpm systemctl start parley
 on rpm rpm --erase parley
 if on rpm pidof parley; then fail "the agent runs on without its .rpm"; fi
 on rpm test -d /var/lib/parley || fail "rpm has removed the state"

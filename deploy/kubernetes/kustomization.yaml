@@ -13,7 +13,8 @@ patches:
   - path: agent.yaml
     target: {kind: (StatefulSet|Deployment)}
 # Push the image to a registry that the nodes can pull from, and set its name here. With the tag latest, nodes would
-# pull at every start, and ignore an image that was loaded into them.
+# pull at every start, and ignore an image that was loaded into them. A cluster runs one release, so scale it to 0
+# before you apply another tag: see "Upgrading" in docs/operations/kubernetes.md.
 images:
   - name: parley
     newName: parley
