@@ -13,6 +13,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/cenkalti/backoff/v7"
+
 	"parley/coordinator"
 	"parley/internal/job"
 	"parley/internal/net/rpc"
@@ -41,7 +43,7 @@ type resultDelivery struct {
 	fault     error                 // the last error of a node that has found the claim
 	waitUntil time.Time             // until when the client is waited for, or the nodes after a restart
 	retryAt   time.Time             // when the next attempt begins; zero during an attempt
-	backoff   time.Duration         // the pause before that attempt
+	pauses    backoff.BackOff       // between the attempts; nil until one has failed
 }
 
 // deliveryResult is the state of a delivery. It is zero until the first attempt has ended.
@@ -142,8 +144,10 @@ func (jd *jobDriver) undeliveredLocked(r *jobRecord, why string) {
 	d := r.delivery
 	d.Undelivered = why
 	d.node = nil
-	d.backoff = min(max(2*d.backoff, minDeliveryBackoff), maxDeliveryBackoff)
-	d.retryAt = jd.nowLocked().Add(d.backoff)
+	if d.pauses == nil {
+		d.pauses = &backoff.ExponentialBackOff{InitialInterval: minDeliveryBackoff, Multiplier: 2, MaxInterval: maxDeliveryBackoff}
+	}
+	d.retryAt = jd.nowLocked().Add(d.pauses.NextBackOff())
 	jd.markDirtyLocked(r)
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cenkalti/backoff/v7"
 	"github.com/hashicorp/yamux"
 
 	"parley/internal/process/clock"
@@ -73,8 +74,9 @@ func (c *hostCluster) reconnect(h *host) error {
 	// OpenSSH has one exit code for all its failures, so only its messages tell a host that has shut down.
 	closed := strings.Contains(h.shell.lastWords(), "closed by remote host")
 	began, warned := time.Now(), false
-	for pause := retryInterval; ctx.Err() == nil; pause = min(2*pause, maxLoginPause) {
-		next := time.Now().Add(pause)
+	pauses := backoff.ExponentialBackOff{InitialInterval: retryInterval, Multiplier: 2, MaxInterval: maxLoginPause}
+	for ctx.Err() == nil {
+		next := time.Now().Add(pauses.NextBackOff())
 		err := c.attach(ctx, h)
 		switch {
 		case err == nil:

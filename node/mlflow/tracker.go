@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cenkalti/backoff/v7"
+
 	"parley/internal/artifact"
 	"parley/internal/param"
 	"parley/internal/process/clock"
@@ -80,7 +82,8 @@ func (t *Tracker) Add(log JobLog) {
 // Run logs until ctx ends, and then for a moment longer.
 func (t *Tracker) Run(ctx context.Context) {
 	var warned time.Time // zero while the server works
-	for pause := pollInterval; ; {
+	pauses := backoff.ExponentialBackOff{InitialInterval: pollInterval, Multiplier: 2, MaxInterval: maxPause}
+	for pause := pauses.NextBackOff(); ; {
 		if !clock.Sleep(ctx, pause) {
 			last, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout)
 			defer cancel()
@@ -92,13 +95,16 @@ func (t *Tracker) Run(ctx context.Context) {
 		switch sent, err := t.round(ctx); {
 		case ctx.Err() != nil:
 		case err != nil:
-			if pause = min(2*pause, maxPause); time.Since(warned) >= warnInterval {
+			pause = pauses.NextBackOff()
+			if time.Since(warned) >= warnInterval {
 				t.logger.Warn("cannot log to MLflow, will retry; jobs are not affected", "error", err)
 				warned = time.Now()
 			}
 		case sent && !warned.IsZero():
 			t.logger.Info("logging to MLflow works again")
-			pause, warned = pollInterval, time.Time{}
+			pauses.Reset()
+			pause = pauses.NextBackOff()
+			warned = time.Time{}
 		}
 	}
 }

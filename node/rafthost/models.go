@@ -5,6 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cenkalti/backoff/v7"
+
 	"parley/coordinator/coordserver"
 	"parley/internal/param"
 	"parley/internal/process/clock"
@@ -24,18 +26,19 @@ const (
 
 // syncModels copies models from the other coordinators until ctx ends.
 func (h *Host) syncModels(ctx context.Context) {
-	pause, again := firstRetryDelay, time.Time{} // when it is tried again; zero: nothing is missing
+	pauses := backoff.ExponentialBackOff{InitialInterval: firstRetryDelay, Multiplier: 2, MaxInterval: maxRetryDelay}
+	var again time.Time // when it is tried again; zero: nothing is missing
 	for ctx.Err() == nil {
 		clock.Sleep(ctx, modelSyncInterval)
 		if !h.jobEnded.Swap(false) && (again.IsZero() || time.Now().Before(again)) {
 			continue
 		}
 		if h.copyModels(ctx) {
-			pause, again = firstRetryDelay, time.Time{}
+			pauses.Reset()
+			again = time.Time{}
 			continue
 		}
-		again = time.Now().Add(pause)
-		pause = min(2*pause, maxRetryDelay)
+		again = time.Now().Add(pauses.NextBackOff())
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cenkalti/backoff/v7"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -51,7 +52,7 @@ type pendingRequest struct {
 	reply    func(exchange.Reply) // gets the response
 	bytes    int                  // its share of serverLink.mu.unacknowledged
 	sendKeys bool                 // the server has not cached its key list, so that must be sent in full
-	pause    time.Duration        // the last backoff after the server did not have its range, or 0
+	pauses   backoff.BackOff      // nil until the server does not have its range
 }
 
 // These bound the backoff before a request is resent to a server that did not have its range. The range may be moving
@@ -60,6 +61,10 @@ const (
 	minRerouteDelay = 50 * time.Millisecond
 	maxRerouteDelay = 500 * time.Millisecond
 )
+
+func newReroutePauses() backoff.BackOff {
+	return &backoff.ExponentialBackOff{InitialInterval: minRerouteDelay, Multiplier: 2, MaxInterval: maxRerouteDelay}
+}
 
 func newServerLink(c *Client, address string) *serverLink {
 	l := &serverLink{client: c, address: address, room: make(chan struct{}, 1)}
@@ -79,7 +84,7 @@ func (l *serverLink) put(p *pendingRequest) {
 }
 
 // removePending removes the requests to some ranges and returns them in their order. It resets their sendKeys and
-// pause, since they may go to another server.
+// pauses, since they may go to another server.
 func (l *serverLink) removePending(of func(param.RangeID) bool) (out []*pendingRequest) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -88,7 +93,7 @@ func (l *serverLink) removePending(of func(param.RangeID) bool) (out []*pendingR
 			delete(l.mu.pending, id)
 			l.acknowledgeLocked(p)
 			p.sendKeys = false
-			p.pause = 0
+			p.pauses = nil
 			out = append(out, p)
 		}
 	}
@@ -120,7 +125,7 @@ const (
 
 // run keeps the stream open until ctx ends.
 func (l *serverLink) run(ctx context.Context) {
-	pause := minReconnectDelay
+	pauses := backoff.ExponentialBackOff{InitialInterval: minReconnectDelay, Multiplier: 2, MaxInterval: maxReconnectDelay}
 	for ctx.Err() == nil {
 		began := time.Now()
 		err := l.stream(ctx)
@@ -136,12 +141,11 @@ func (l *serverLink) run(ctx context.Context) {
 			l.failAll(param.Errorf(param.Invalid, "push to %s: %w", l.address, rpc.ErrProxyLimit))
 		}
 		if time.Since(began) > maxReconnectDelay { // the stream has worked for a while
-			pause = minReconnectDelay
+			pauses.Reset()
 		}
 		l.client.config.Logger.Warn("stream to parameter server failed; retrying", "job", l.client.config.Job,
 			"server", l.address, "error", err)
-		clock.Sleep(ctx, pause)
-		pause = min(2*pause, maxReconnectDelay)
+		clock.Sleep(ctx, pauses.NextBackOff())
 	}
 }
 
@@ -265,9 +269,11 @@ func (l *serverLink) resolve(r *wire.Reply) *pendingRequest {
 		l.mu.queue.Put(r.ID)
 		return nil
 	case param.KindOf(r.Refused) == param.NotOwner: // the server does not have the range, or not yet
-		p.pause = min(max(2*p.pause, minRerouteDelay), maxRerouteDelay)
+		if p.pauses == nil {
+			p.pauses = newReroutePauses()
+		}
 		id := r.ID // the next reply is read into r
-		time.AfterFunc(p.pause, func() { l.resend(id, p) })
+		time.AfterFunc(p.pauses.NextBackOff(), func() { l.resend(id, p) })
 		return nil
 	}
 	delete(l.mu.pending, r.ID)

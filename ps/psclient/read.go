@@ -149,7 +149,8 @@ func (c *Client) Stored(ctx context.Context, id param.RangeID, keys param.Span, 
 // readAll retries until the read is complete, fails for good, or ctx ends.
 func (r *rangeReader) readAll(ctx context.Context) error {
 	var last error
-	for pause := minRerouteDelay; ; pause = min(2*pause, maxRerouteDelay) {
+	pauses := newReroutePauses()
+	for {
 		err := r.attempt(ctx)
 		switch {
 		case err == nil || r.failed:
@@ -161,7 +162,7 @@ func (r *rangeReader) readAll(ctx context.Context) error {
 			return err
 		}
 		last = err
-		if !clock.Sleep(ctx, pause) {
+		if !clock.Sleep(ctx, pauses.NextBackOff()) {
 			return param.Errorf(param.KindOf(err), "%w (%w)", err, context.Cause(ctx))
 		}
 	}

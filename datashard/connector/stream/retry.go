@@ -5,6 +5,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/cenkalti/backoff/v7"
+
 	"parley/internal/param"
 	"parley/internal/process/clock"
 )
@@ -14,7 +16,8 @@ func retry(ctx context.Context, timeout time.Duration, try func(context.Context)
 	bounded, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var last error
-	for pause := 50 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+	pauses := backoff.ExponentialBackOff{InitialInterval: 50 * time.Millisecond, Multiplier: 2, MaxInterval: time.Second}
+	for {
 		err := try(bounded)
 		switch {
 		case err != nil && ctx.Err() != nil:
@@ -24,7 +27,7 @@ func retry(ctx context.Context, timeout time.Duration, try func(context.Context)
 		case last == nil || bounded.Err() == nil: // an interrupted try says less than the one before
 			last = err
 		}
-		if !clock.Sleep(bounded, pause) {
+		if !clock.Sleep(bounded, pauses.NextBackOff()) {
 			return cmp.Or(context.Cause(ctx), last)
 		}
 	}

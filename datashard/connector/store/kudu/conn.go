@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cenkalti/backoff/v7"
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"parley/datashard/connector/store"
@@ -255,8 +256,8 @@ func (e *serviceError) Error() string { return fmt.Sprintf("%s: %s", e.server, e
 
 // call calls a method, again and again while the server is too busy.
 func (c *conn) call(ctx context.Context, m rpcMethod, request protobuf.Message, buffer []byte) (response, []byte, error) {
-	pause := 50 * time.Millisecond
-	for end := time.Now().Add(busyFor); ; pause *= 2 {
+	pauses := backoff.ExponentialBackOff{InitialInterval: 50 * time.Millisecond, Multiplier: 2}
+	for end := time.Now().Add(busyFor); ; {
 		a, larger, err := c.once(m, request, buffer)
 		buffer = larger
 		var refused *rpcError
@@ -269,6 +270,7 @@ func (c *conn) call(ctx context.Context, m rpcMethod, request protobuf.Message, 
 			}
 			return a, buffer, c.lost(err)
 		}
+		pause := pauses.NextBackOff()
 		switch {
 		case refused.code == fatalLogin:
 			return a, buffer, param.Errorf(param.Invalid, "%s rejected %s: %s: give a user with read permission, as in kudu://USER@HOST", c.server, m.name, refused.text)
