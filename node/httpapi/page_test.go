@@ -122,6 +122,7 @@ func TestJobPage(t *testing.T) {
 // TestJobCharts draws the history of a job whose second node is slow.
 func TestJobCharts(t *testing.T) {
 	f, h := cluster(), report.History{}
+	f.job.Method = "lbfgs"
 	for i := 1; i <= 9; i++ {
 		h.Add(artifact.Event{Kind: "epoch", Epoch: &i, Metrics: artifact.MetricValues{"loss": 1 / float64(i), "tolerance_ratio": math.Pow10(9 - i)}}, true)
 		h.Add(artifact.Event{Kind: "checkpoint", Message: fmt.Sprint("checkpoint at round ", i)}, false)
