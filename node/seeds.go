@@ -226,7 +226,7 @@ func (g *gossipMembership) askSeed(ctx context.Context, bind string) (seed gossi
 	d, err := parleyv1.NewClusterClient(conn).Describe(ctx, &parleyv1.DescribeRequest{Label: n.config.Label, Node: string(n.name), Version: n.config.Version, Protocol: protocol.Version})
 	switch {
 	case param.KindOf(err) == param.Invalid:
-		return seed, fmt.Errorf("%w at %s: %w", ErrRefused, bind, err)
+		return seed, fmt.Errorf("%w: %w", ErrRefused, err)
 	case err != nil && !strings.Contains(err.Error(), bind):
 		return seed, fmt.Errorf("%s: %w", bind, err)
 	case err != nil:
