@@ -59,7 +59,7 @@ type JobFollower interface {
 // ModelFetcher hands out the models that the cluster keeps.
 type ModelFetcher interface {
 	// FetchModel calls write with the pieces of the model's files, one file after the other. size is that of the whole
-	// file.
+	// file, or 0 if that is unknown, as for the versions of a stream.
 	FetchModel(ctx context.Context, id string, write func(name string, size int64, piece []byte) error) error
 }
 

@@ -3,7 +3,9 @@ package httpapi
 import (
 	"archive/tar"
 	"fmt"
+	"io"
 	"net/http"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -46,10 +48,11 @@ func (a *api) model(w http.ResponseWriter, q *http.Request, j *Job) {
 	}
 	out := &download{w: w, name: file}
 	allowTime(w, 2*downloadIdleTimeout)
-	archive := &modelArchive{tar: tar.NewWriter(out), time: j.Submitted.Truncate(time.Second)}
+	archive := &modelArchive{tar: tar.NewWriter(out), tempDir: a.TempDir, time: j.Submitted.Truncate(time.Second)}
+	defer archive.dropSpool()
 	err := a.Models.FetchModel(q.Context(), model, archive.write)
 	if err == nil {
-		err = archive.tar.Close()
+		err = archive.close()
 	}
 	switch {
 	case err != nil && out.begun:
@@ -84,21 +87,35 @@ func (d *download) Write(p []byte) (int, error) {
 	return d.w.Write(p)
 }
 
-// modelArchive writes the pieces of a model's files as a tar.
+// modelArchive writes the pieces of a model's files as a tar. A header needs the size, so a file whose size is
+// unknown is spooled to disk.
 type modelArchive struct {
-	tar  *tar.Writer
-	time time.Time
-	name string // of the current file
+	tar     *tar.Writer
+	tempDir string
+	time    time.Time
+	name    string // of the current file
+	spool   *os.File
 }
 
-func (m *modelArchive) write(name string, size int64, piece []byte) error {
+func (m *modelArchive) write(name string, size int64, piece []byte) (err error) {
 	if name != m.name {
-		m.name = name
-		if err := m.header(size); err != nil {
+		if err = m.flush(); err != nil {
 			return err
 		}
+		m.name = name
+		if size > 0 {
+			err = m.header(size)
+		} else {
+			m.spool, err = os.CreateTemp(m.tempDir, "download-")
+		}
 	}
-	_, err := m.tar.Write(piece)
+	switch {
+	case err != nil:
+	case m.spool != nil:
+		_, err = m.spool.Write(piece)
+	default:
+		_, err = m.tar.Write(piece)
+	}
 	return err
 }
 
@@ -107,4 +124,34 @@ func (m *modelArchive) header(size int64) error {
 		return fmt.Errorf("the model has a file with the invalid name %.100q", m.name)
 	}
 	return m.tar.WriteHeader(&tar.Header{Name: artifact.ModelDir + "/" + m.name, Size: size, Mode: 0o644, ModTime: m.time})
+}
+
+func (m *modelArchive) flush() error {
+	if m.spool == nil {
+		return nil
+	}
+	defer m.dropSpool()
+	size, err := m.spool.Seek(0, io.SeekCurrent)
+	if err == nil {
+		err = m.header(size)
+	}
+	if err == nil {
+		_, err = io.Copy(m.tar, io.NewSectionReader(m.spool, 0, size))
+	}
+	return err
+}
+
+func (m *modelArchive) dropSpool() {
+	if m.spool != nil {
+		m.spool.Close()
+		os.Remove(m.spool.Name())
+		m.spool = nil
+	}
+}
+
+func (m *modelArchive) close() error {
+	if err := m.flush(); err != nil {
+		return err
+	}
+	return m.tar.Close()
 }

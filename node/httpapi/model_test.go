@@ -15,8 +15,8 @@ import (
 	"parley/internal/param"
 )
 
-// keeping is a node whose jobs that are done have a model of model/testdata. It comes in pieces.
-func keeping(t *testing.T, model string) *fakeNode {
+// keeping is a node whose jobs that are done have a model of model/testdata. It comes in pieces, with or without its sizes.
+func keeping(t *testing.T, model string, sizes bool) *fakeNode {
 	f := finished(t)
 	f.fetch = func(write func(string, int64, []byte) error) error {
 		m, err := artifact.Open(filepath.Join("../../model/testdata", model))
@@ -27,7 +27,7 @@ func keeping(t *testing.T, model string) *fakeNode {
 		for _, file := range files {
 			text, _ := os.ReadFile(filepath.Join(m.Dir(), file.Name()))
 			for piece := range slices.Chunk(text, 100) {
-				if err := write(file.Name(), int64(len(text)), piece); err != nil {
+				if err := write(file.Name(), int64(len(text))*int64(boolValue(sizes)), piece); err != nil {
 					return err
 				}
 			}
@@ -38,21 +38,23 @@ func keeping(t *testing.T, model string) *fakeNode {
 }
 
 func TestDownload(t *testing.T) {
-	w, dir := ask(keeping(t, "homes").handler(), "GET", "/v1/jobs/a-1/model", ""), t.TempDir()
-	if w.Code != 200 || w.Header().Get("Content-Type") != "application/x-tar" || w.Header().Get("Content-Disposition") != `attachment; filename="a-1.tar"` {
-		t.Fatalf("%d %v %s", w.Code, w.Header(), w.Body)
-	}
-	os.Mkdir(filepath.Join(dir, "model"), 0o755)
-	archive := tar.NewReader(w.Body)
-	for h, err := archive.Next(); err != io.EOF; h, err = archive.Next() {
-		if err != nil {
-			t.Fatal(err)
+	for _, sizes := range []bool{true, false} {
+		w, dir := ask(keeping(t, "homes", sizes).handler(), "GET", "/v1/jobs/a-1/model", ""), t.TempDir()
+		if w.Code != 200 || w.Header().Get("Content-Type") != "application/x-tar" || w.Header().Get("Content-Disposition") != `attachment; filename="a-1.tar"` {
+			t.Fatalf("%d %v %s", w.Code, w.Header(), w.Body)
 		}
-		text, _ := io.ReadAll(archive)
-		os.WriteFile(filepath.Join(dir, h.Name), text, 0o644)
-	}
-	if _, err := artifact.Verify(filepath.Join(dir, "model")); err != nil {
-		t.Error(err)
+		os.Mkdir(filepath.Join(dir, "model"), 0o755)
+		archive := tar.NewReader(w.Body)
+		for h, err := archive.Next(); err != io.EOF; h, err = archive.Next() {
+			if err != nil {
+				t.Fatal(err)
+			}
+			text, _ := io.ReadAll(archive)
+			os.WriteFile(filepath.Join(dir, h.Name), text, 0o644)
+		}
+		if _, err := artifact.Verify(filepath.Join(dir, "model")); err != nil {
+			t.Errorf("sizes %t: %v", sizes, err)
+		}
 	}
 }
 
@@ -81,7 +83,7 @@ func TestNoDownload(t *testing.T) {
 }
 
 func TestModelPage(t *testing.T) {
-	f := keeping(t, "news")
+	f := keeping(t, "news", true)
 	h := f.handler()
 	text := ask(h, "GET", "/jobs/a-1/model", "").Body.String()
 	checkText(t, text, `<iframe class="browser"`, "rocket", "/web/topics.js", "!&lt;style")

@@ -2491,7 +2491,7 @@ type FetchReply struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Data  []byte                 `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
-	Size  int64                  `protobuf:"varint,50,opt,name=size,proto3" json:"size,omitempty"` // of a model's whole file
+	Size  int64                  `protobuf:"varint,50,opt,name=size,proto3" json:"size,omitempty"` // of a model's whole file; 0: unknown
 	// The distance from the end of the file's previous piece to the start of this one. It is 0 unless the request is early.
 	Seek          int64 `protobuf:"zigzag64,51,opt,name=seek,proto3" json:"seek,omitempty"`
 	unknownFields protoimpl.UnknownFields
