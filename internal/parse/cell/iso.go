@@ -41,12 +41,7 @@ func parseDate(text []byte) (t Time, ok bool) {
 	year, ok1 := Digits(text, 0, 4)
 	month, ok2 := Digits(text, 5, 7)
 	day, ok3 := Digits(text, 8, 10)
-	if !ok1 || !ok2 || !ok3 || month < 1 || month > 12 || day < 1 || day > 31 {
-		return t, false
-	}
-	days := dayOf(year, month, day)
-	t = Time{year: int32(year), month: uint8(month), day: uint8(day), weekday: weekdayOf(days)}
-	return t, day <= 28 || UnixDay(days).day == t.day // there is no February 30
+	return dateOf(int(year), int(month), int(day), ok1 && ok2 && ok3)
 }
 
 // parseClock reads HH:MM, HH:MM:SS or HH:MM:SS.fraction, and a zone behind it.

@@ -71,8 +71,8 @@ func periodOf(year int, unit string, n int, ok bool) (Time, bool) {
 	case "q":
 		return dateOf(year, 3*n-2, 1, ok)
 	case "w": // week 1 is the one with January 4, and some calendars begin with week 0
-		fourth := dayOf(int64(year), 1, 4)
-		return UnixDay(fourth - int64(weekdayOf(fourth)) + 7*int64(n-1)), ok && n <= 53
+		monday := 4 - int(weekdayOf(midnight(year, 1, 4)))
+		return dateIn(midnight(year, 1, monday+7*(n-1))), ok && n <= 53
 	}
 	return Time{}, false
 }

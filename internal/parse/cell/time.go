@@ -30,9 +30,9 @@ func (t Time) Part(name TimePart) int {
 		return int(t.day)
 	case Minute:
 		return int(t.minute)
-	case Week: // as in ISO 8601, a week belongs to the year of its Thursday
-		thursday := dayOf(int64(t.year), int64(t.month), int64(t.day)) + 3 - int64(t.weekday)
-		return int(thursday-dayOf(int64(UnixDay(thursday).year), 1, 1))/7 + 1
+	case Week:
+		_, week := midnight(int(t.year), int(t.month), int(t.day)).ISOWeek()
+		return week
 	}
 	return int(t.year)
 }
@@ -66,45 +66,40 @@ func UnixNano(nanos int64) Time { return ofUnix(FloorDiv(nanos, nanoseconds)) }
 
 // ofUnix returns the UTC datetime of a Unix time in seconds.
 func ofUnix(seconds int64) Time {
-	days := FloorDiv(seconds, SecondsPerDay)
-	t := UnixDay(days)
-	rest := int(seconds - days*SecondsPerDay)
-	t.hour, t.minute, t.second = uint8(rest/3600), uint8(rest/60%60), uint8(rest%60)
+	at := time.Unix(seconds, 0).UTC()
+	t := dateIn(at)
+	hour, minute, second := at.Clock()
+	t.hour, t.minute, t.second = uint8(hour), uint8(minute), uint8(second)
 	t.Notation = InUTC
 	return t
 }
 
-// UnixDay returns the Gregorian date of a day since 1970. The algorithm has years that begin in March, in cycles of 400:
-// Hinnant, "chrono-compatible low-level date algorithms", 2013.
-func UnixDay(days int64) Time {
-	const cycle = 146097
-	z := days + 719468
-	era := FloorDiv(z, cycle)
-	doe := z - era*cycle
-	yoe := (doe - doe/1460 + doe/36524 - doe/(cycle-1)) / 365
-	doy := doe - (365*yoe + yoe/4 - yoe/100)
-	mp := (5*doy + 2) / 153
-	year, month := yoe+era*400, mp+3
-	if mp >= 10 {
-		year++
-		month = mp - 9
-	}
-	return Time{year: int32(year), month: uint8(month), day: uint8(doy - (153*mp+2)/5 + 1), weekday: weekdayOf(days)}
+// UnixDay returns the Gregorian date of a day since 1970.
+func UnixDay(days int64) Time { return dateIn(time.Unix(days*SecondsPerDay, 0).UTC()) }
+
+// dateIn returns the date of a time.
+func dateIn(at time.Time) Time {
+	year, month, day := at.Date()
+	return Time{year: int32(year), month: uint8(month), day: uint8(day), weekday: weekdayOf(at)}
 }
 
-// dayOf is the inverse of UnixDay.
-func dayOf(year, month, day int64) int64 {
-	if month <= 2 {
-		year--
-		month += 12
+// dateOf returns a date, and whether ok is set and the date exists.
+func dateOf(year, month, day int, ok bool) (Time, bool) {
+	if !ok || month < 1 || month > 12 || day < 1 {
+		return Time{}, false
 	}
-	era := FloorDiv(year, 400)
-	yoe := year - era*400
-	doy := (153*(month-3)+2)/5 + day - 1
-	return era*146097 + yoe*365 + yoe/4 - yoe/100 + doy - 719468
+	at := midnight(year, month, day)
+	t := Time{year: int32(year), month: uint8(month), day: uint8(day), weekday: weekdayOf(at)}
+	return t, day <= 28 || at.Day() == day // February 30 has become a day in March
 }
 
-func weekdayOf(days int64) uint8 { return uint8(days + 3 - FloorDiv(days+3, 7)*7) } // 1970 began on a Thursday
+// midnight returns the beginning of a day in UTC.
+func midnight(year, month, day int) time.Time {
+	return time.Date(year, time.Month(month), day, 0, 0, 0, 0, time.UTC)
+}
+
+// weekdayOf counts from Monday, which is 0.
+func weekdayOf(at time.Time) uint8 { return uint8(at.Weekday()+6) % 7 }
 
 // FloorDiv divides by a positive b and rounds down, as times before 1970 need.
 func FloorDiv(a, b int64) int64 {
@@ -117,7 +112,8 @@ func FloorDiv(a, b int64) int64 {
 
 // Seconds returns the seconds since 1970 on the local clock, ignoring the time zone.
 func (t Time) Seconds() int64 {
-	return dayOf(int64(t.year), int64(t.month), int64(t.day))*SecondsPerDay + int64(t.hour)*3600 + int64(t.minute)*60 + int64(t.second)
+	return time.Date(int(t.year), time.Month(t.month), int(t.day), int(t.hour), int(t.minute), int(t.second), 0,
+		time.UTC).Unix()
 }
 
 // ZoneNotation says how a datetime gives its time zone.

@@ -58,8 +58,8 @@ func TestCalendarIsThatOfTime(t *testing.T) {
 			int(m.minute) != w.Minute() || int(m.second) != w.Second() || int(m.weekday) != (int(w.Weekday())+6)%7 {
 			t.Fatalf("%d is %+v, want %v", seconds, m, w)
 		}
-		if days := FloorDiv(seconds, SecondsPerDay); dayOf(int64(m.year), int64(m.month), int64(m.day)) != days {
-			t.Fatalf("%v is day %d", w, days)
+		if m.Seconds() != seconds {
+			t.Fatalf("%v is second %d, want %d", w, m.Seconds(), seconds)
 		}
 	}
 }

@@ -208,15 +208,6 @@ func yearOf(year, digits int) int {
 	return 2000 + year
 }
 
-// dateOf returns a date, and whether ok is set and the date exists.
-func dateOf(year, month, day int, ok bool) (Time, bool) {
-	if !ok || month < 1 || month > 12 || day < 1 || day > 31 {
-		return Time{}, false
-	}
-	t := UnixDay(dayOf(int64(year), int64(month), int64(day)))
-	return t, int(t.month) == month && int(t.day) == day
-}
-
 // clock consumes a time of day whose hour has up to so many digits.
 func (s *timeScanner) clock(hourDigits int) (hour, minute, second int, ok bool) {
 	if hour, _, ok = s.number(1, hourDigits); !ok || !s.accept(":") {
