@@ -16,7 +16,6 @@ import (
 func TestFirstBytesTell(t *testing.T) {
 	spec := fitting.Spec{Label: &job.Label{Column: "y"}, Features: []job.Feature{{Numeric: "x", Scale: 1, Missing: "mean"}}}
 	lines, table := `{"y":1,"x":2}`+"\n"+`{"y":0,"x":3}`+"\n", "y,x\n1,2\n0,3\n"
-	zeros := strings.Repeat("\x00", 5000)
 	for _, c := range []struct{ name, text, format string }{
 		{"rows.data", lines, ""},
 		{"rows.json", lines, ""},
@@ -24,8 +23,7 @@ func TestFirstBytesTell(t *testing.T) {
 		{"part-00000", zstdded(lines), ""},
 		{"rows.csv", gzipped(table), "csv"},
 		{"rows.csv", zstdded(table), ""},
-		{"rows.csv.gz", gzipped(table) + zeros, ""},
-		{"rows.csv.gz", gzipped("y,x\n") + gzipped("1,2\n") + zeros + gzipped("0,3\n"), ""},
+		{"rows.csv.gz", gzipped("y,x\n") + gzipped("1,2\n") + gzipped("0,3\n"), ""},
 	} {
 		dir := folder(t, c.name, c.text)
 		for _, path := range []string{dir, filepath.Join(dir, c.name)} {

@@ -57,7 +57,7 @@ func TestDataErrors(t *testing.T) {
 		{"repeated", "x.svm", good + "1 3:1 3:1\n", "", `data.train: x.svm:3: feature id "3" is repeated: an id may occur only once per row, so merge the two`},
 		{"2^63", "x.svm", good + "1 9223372036854775808:1\n", "", `data.train: x.svm:3: feature id "9223372036854775808" is too large: ids must be below 2^63, so renumber the features`},
 		{"nan", "x.svm", good + "1 1:nan\n", "", `data.train: x.svm:3: value "nan" is not finite: remove the row or the feature`},
-		{"truncated gzip", "x.svm.gz", whole[:len(whole)/2], "", "data.train: x.svm.gz: the gzip data is truncated: copy or download it again"},
+		{"truncated gzip", "x.svm.gz", whole[:len(whole)/2], "", "data.train: x.svm.gz: the gzip data is truncated: copy or download it again; if gzip -t accepts it, remove the few bytes after its end, such as a newline"},
 		{"no gzip", "x.svm.gz", good, "", "data.train: x.svm.gz: is not gzip data: correct the file's suffix"},
 		{"junk", "x.svm", "\x7fELF\x02\x01\x01\x00\x00\xff\xfe\n\x80\x81", "", "data.train: x.svm:1: is binary data, not libsvm text: give rows such as 1 3:0.5 7:1"},
 		{"one class", "x.svm", "1 1:1\n1 2:1\n", "", "x.svm: model.kind logistic needs two classes, but all rows have the label 1: add rows of another class"},

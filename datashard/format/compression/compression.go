@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 
 	"parley/datashard/rawfile"
@@ -68,6 +69,11 @@ func BySuffix(path string) (*Codec, error) {
 	return codecs[suffix], nil
 }
 
+func openGzip(r io.Reader) (io.Reader, func(), error) {
+	z, err := gzip.NewReader(r)
+	return z, func() {}, err
+}
+
 // openZstd limits the window as the zstd program does, so that a header cannot ask for gigabytes.
 func openZstd(r io.Reader) (io.Reader, func(), error) {
 	z, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(128<<20))
@@ -112,6 +118,12 @@ func (c *Codec) Explain(path string, err error) error {
 	case errors.As(err, new(*spool.DiskError)), param.KindOf(err) != param.Unknown,
 		errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return err
+	case errors.Is(err, gzip.ErrHeader):
+		return param.Errorf(param.Invalid, "%s: the gzip data is followed by other bytes, or has a header that is "+
+			"corrupt or has over 511 bytes in a name or comment: decompress it with gzip -d, and compress it again", path)
+	case errors.Is(err, io.ErrUnexpectedEOF) && c.name == "gzip": // fewer bytes than a header look like a cut one
+		return param.Errorf(param.Invalid, "%s: the gzip data is truncated: copy or download it again; if gzip -t "+
+			"accepts it, remove the few bytes after its end, such as a newline", path)
 	case errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF):
 		return param.Errorf(param.Invalid, "%s: the %s data is truncated: copy or download it again", path, c.name)
 	case errors.Is(err, bzip2.StructuralError("deprecated randomized files")):
