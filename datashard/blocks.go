@@ -9,6 +9,7 @@ import (
 	"parley/datashard/cachekey"
 	"parley/datashard/format"
 	"parley/datashard/rowcache"
+	"parley/internal/parse/charset"
 	"parley/internal/plan"
 	"parley/internal/process/panics"
 )
@@ -110,6 +111,7 @@ func (l *Loader) computeContentKey() string {
 		Weighted   bool
 		Layout     []layoutKey
 		OfModel    bool `json:",omitempty"`
+		Mixed      bool `json:",omitempty"`
 	}{
 		Generation: cachekey.Generation,
 		Data:       m.SHA256,
@@ -123,7 +125,8 @@ func (l *Loader) computeContentKey() string {
 		Unpacked:   l.schema.unpacked.Format,
 		Weighted:   l.schema.unpacked.Weighted,
 		Layout:     l.schema.layoutKeys(m),
-		OfModel:    l.source.Fitted != nil, // a trained model recodes labels differently from training
+		OfModel:    l.source.Fitted != nil,             // a trained model recodes labels differently from training
+		Mixed:      l.source.Encoding == charset.Mixed, // other encodings are decoded before the rows are hashed
 	}))
 }
 

@@ -85,7 +85,7 @@ var (
 
 // damagedFiles are files that are not what they should be.
 var damagedFiles = []damageCase{
-	named("x.csv.gz", gzipped(strings.Repeat("y,x\n1,2\n", 999))[:40], "csv", label(numberX), "x.csv.gz: the gzip data is truncated: copy or download it again"),
+	named("x.csv.gz", gzipped(strings.Repeat("y,x\n1,2\n", 999))[:40], "csv", label(numberX), "x.csv.gz: the gzip data is truncated: copy or download it again; if gzip -t accepts it, remove the few bytes after its end, such as a newline"),
 	named("x.csv.gz", "y,x\n1,2\n", "csv", label(numberX), "x.csv.gz: is not gzip data: correct the file's suffix"),
 	named("x.csv.bz2", gzipped("y,x\n1,2\n"), "csv", label(numberX), "x.csv.bz2: is not bzip2 data: correct the file's suffix"),
 	named("x.csv.zst", zstdded("y,x\n1,2\n")[:9], "csv", label(numberX), "x.csv.zst: the zstd data is truncated: copy or download it again"),
@@ -161,7 +161,7 @@ var damagedFiles = []damageCase{
 	labelled([]string{"x", docword, "labels", "1\n0\n1\n"}, "uci-bow", "labels:3: has more labels than x has documents (2)"),
 	worded([]string{"x", docword, "vocab", "a\nb\n"}, "vocab: has 2 words, but the documents have 3: give the matching vocabulary"),
 	worded([]string{"x", docword, "vocab", "a\nb\na\n"}, `vocab:3: word "a" is repeated (also in line 1): words must be unique`),
-	worded([]string{"x", docword, "vocab", "a\nb\n\xff\n"}, "vocab:3: is binary data, not text: give one word per line, in UTF-8"),
+	worded([]string{"x", docword, "vocab", "a\nb\n\xff\n"}, "vocab:3: is binary data, not text: give one word per line, or set data.train.encoding or --encoding"),
 	worded([]string{"x", docword, "none", ""}, "vocab: no such file or directory: correct the path"),
 	worded([]string{"x", docword, "vocab", "a\nb\nc\n"}, ""),
 	worded([]string{"x", docword, "vocab.gz", "a\nb\nc\n"}, "vocab: no such file or directory: correct the path"),
@@ -173,7 +173,7 @@ var damagedFiles = []damageCase{
 	{files: []string{"a.csv", "y,x\n1,2\n", "b.csv", "y,v,z\n1,2,3\n"}, path: ".", source: Source{Format: "csv", Spec: label(numberX)}, want: `a.csv:1: has no column "v", which b.csv has: all files must have the same columns (this one has y, x)`},
 	{files: []string{"a.csv", "\n", "b.csv", "\n"}, path: ".", source: Source{Format: "csv", Spec: label(numberX)}, want: "a.csv: no rows: give data with at least one"},
 	{files: []string{"a.csv", "y,x\n1,2\n", "b.csv", "y,x\n1,2\n0,3\nspam,4\n"}, path: ".", source: Source{Format: "csv", Spec: label(numberX)}, want: `mixed label kinds: label 1 (a.csv:2) is a number, but label "spam" (b.csv:4) is a name: use one kind, or data.label.map; data.read.COLUMN=category makes each a class, and data.missing declares a missing label`},
-	{files: []string{"a.csv", "y,x\n1,2\n", "b.csv.gz", gzipped("y,x\n1,2\n")[:30]}, path: "*", source: Source{Format: "csv", Spec: label(numberX)}, want: "b.csv.gz: the gzip data is truncated: copy or download it again"},
+	{files: []string{"a.csv", "y,x\n1,2\n", "b.csv.gz", gzipped("y,x\n1,2\n")[:30]}, path: "*", source: Source{Format: "csv", Spec: label(numberX)}, want: "b.csv.gz: the gzip data is truncated: copy or download it again; if gzip -t accepts it, remove the few bytes after its end, such as a newline"},
 	{files: []string{"a.csv", "y,x\n1,2\n", "b.csv", "\n\ny,z\n"}, path: "*.csv", source: Source{Format: "csv", Spec: label(numberX)}, want: `b.csv:3: has no column "x", which a.csv has: all files must have the same columns (this one has y, z)`},
 	{files: []string{"a.parquet", parquetOf("x", 1), "b.parquet", parquetOf("z", 1)}, path: "*", source: Source{Format: "parquet", Spec: label(numberX)}, want: `b.parquet: has no column "x", which a.parquet has: all files must have the same columns (this one has y, z)`},
 	{files: []string{"a.parquet", parquetOf("x", 1), "b.parquet", sparseOf(columnar.Schema{}, two)}, path: "*", source: Source{Format: "parquet", Spec: label(numberX)}, want: "b.parquet: has a different kind of rows than a.parquet: all files must have the same columns"},

@@ -12,6 +12,13 @@ func row(format, text string, spec fitting.Spec, want string) damageCase {
 	return damageCase{files: []string{"x", text}, source: Source{Format: format, Spec: spec}, want: want}
 }
 
+// inUTF8 is row for a source that names its encoding, so that invalid bytes are damage.
+func inUTF8(format, text string, spec fitting.Spec, want string) damageCase {
+	c := row(format, text, spec, want)
+	c.source.Encoding = "utf-8"
+	return c
+}
+
 // label is a spec of a label column y and features.
 func label(features ...job.Feature) fitting.Spec {
 	return fitting.Spec{Label: &job.Label{Column: "y"}, Features: features}
@@ -69,8 +76,8 @@ var damagedRows = []damageCase{
 	row("csv", "y,x\n1,2\n0,a\"b\n", label(numberX), `x:3: x "a\"b" is not a number: correct it, or add it to data.missing if it marks a missing value`),
 	row("csv", "y,x\n1,2\n0,\"a\"b\n", label(numberX), "x:3: cell 2 continues after its closing quote: double the quotes inside it"),
 	row("csv", "y,x\n1,2\n0,\"a\n1,2\n", label(numberX), "x:3: cell 2 has a quote that is never closed: close it"),
-	row("csv", "y,c\n1,a\n0,\x81\n", label(categoryC), "x:3: cell 2 is not UTF-8: convert the file to UTF-8"),
-	row("csv", "y,c\n1,a\n0,b\x00\n", label(categoryC), "x:3: has a NUL byte, so it is binary data or UTF-16: convert it to text in UTF-8"),
+	inUTF8("csv", "y,c\n1,a\n0,\x81\n", label(categoryC), "x:3: cell 2 is not UTF-8: correct it, or set data.train.encoding or --encoding"),
+	row("csv", "y,c\n1,a\n0,b\x00\n", label(categoryC), "x:3: has a NUL byte, so it is binary data or UTF-16: for UTF-16, set data.train.encoding or --encoding to utf-16le or utf-16be"),
 	row("csv", "y,c\n1,a\n\xEF\xBB\xBF0,b\n", label(categoryC), "x:3: begins with a byte order mark: remove it, as one is only allowed at the start of a file"),
 	row("csv", "\xff\xfey\x00,\x00x\x00\n\x00", label(numberX), "x: no rows: give data with at least one"),
 	row("csv", "y,x,y\n1,2,3\n", label(numberX), `x:1: columns 1 and 3 are both named "y": rename one (or, if the file has no header, give their names in columns)`),
@@ -113,7 +120,7 @@ var damagedRows = []damageCase{
 	row("jsonl", `{"y":1,"x":2}`+"\n"+`{"y":1,"x":`, label(numberX), "x:2: ends before byte 12, expected a value: complete the line"),
 	row("jsonl", `{"y":1,"x":2}`+"\n"+`[1,2]`, label(numberX), `x:2: byte 1 is "[" instead of {: give one JSON object per line`),
 	row("jsonl", `{"y":1,"x":2}`+"\n"+`{"x":2}`, label(numberX), "x:2: label y is missing"),
-	row("jsonl", `{"y":1,"c":"a"}`+"\n{\"y\":1,\"c\":\"\xff\"}\n", label(categoryC), "x:2: byte 13 is not UTF-8: convert the file to UTF-8"),
+	inUTF8("jsonl", `{"y":1,"c":"a"}`+"\n{\"y\":1,\"c\":\"\xff\"}\n", label(categoryC), "x:2: byte 13 is not UTF-8: correct it, or set data.train.encoding or --encoding"),
 	row("jsonl", `{"y":1,"c":"a"}`+"\n{\"y\":1,\"c\":\"\x00\"}\n", label(categoryC), `x:2: byte 13 is "\x00" instead of an escaped control character: correct the line`),
 	row("jsonl", `{"y":1,"c":"a"}`+"\n"+`{"y":1,"c":"\ud800"}`, label(categoryC), "x:2: byte 13: unpaired surrogate escape: write both halves of the pair, or the character itself"),
 	row("jsonl", `{"y":1,"x":2}`+"\n"+`{"y":1,"x":{"a":1}}`, label(categoryC), `x: data.features[0].category: no column "c"; did you mean y? the columns are y, x, x.a`),
@@ -124,8 +131,8 @@ var damagedRows = []damageCase{
 	row("jsonl", "{}\n", label(numberX), "x:1: the lines have no string or numeric fields: add at least one"),
 	row("jsonl", "", label(numberX), "x: no rows: give data with at least one"),
 
-	row("text", "ab cd\n\xff\n", documentsSpec, ""),
-	row("text", "ab cd\nef\x00gh\n", documentsSpec, "x:2: has a NUL byte, so it is binary data or UTF-16: convert it to text in UTF-8"),
+	inUTF8("text", "ab cd\n\xff\n", documentsSpec, ""),
+	row("text", "ab cd\nef\x00gh\n", documentsSpec, "x:2: has a NUL byte, so it is binary data or UTF-16: for UTF-16, set data.train.encoding or --encoding to utf-16le or utf-16be"),
 	row("text", "", documentsSpec, "x: no rows: give data with at least one"),
 	row("text", "\n\n", documentsSpec, "x: data.text: no term in 2 documents: a word has at least two letters or digits, and stop words are left out"),
 	row("text", "a b\n", label(numberX), "x: data.label.column: no column \"y\"; the columns are text\ndata.features[0].numeric: no column \"x\"; the columns are text"),

@@ -36,7 +36,7 @@ func fitFolder(t *testing.T, files map[string]string, overrides ...string) (*pla
 	j, err = job.Decode(j.Canonical())
 	check(err)
 	s := j.Data.Train
-	sc, err := Open(t.Context(), Source{Path: s.Path, Format: s.Format, Where: s.Where, Spec: datastats.SpecFor(j)}, Options{})
+	sc, err := Open(t.Context(), Source{Path: s.Path, Format: s.Format, Encoding: s.Encoding, Where: s.Where, Spec: datastats.SpecFor(j)}, Options{})
 	check(err)
 	defer sc.Close()
 	rows, err := sc.Describe(t.Context())
@@ -49,12 +49,12 @@ func fitFolder(t *testing.T, files map[string]string, overrides ...string) (*pla
 func TestFolderOfDocuments(t *testing.T) {
 	m, terms := fitFolder(t, map[string]string{
 		"a/plain": "moon\nrocket\n", "a/b/wide": "\xFF\xFE\xF6\x00l\x00", "a/western": "caf\xE9 moon", "c/other": "comet",
-		"a/empty": "", "a/image": "PNG\x00\x00\x01", "a/paper": "%PDF-1.4", "a/.git/config": "secret", "a/cyrillic": "\xEB\xF3\xED\xE0",
-	}, "data.train.where=folder != 'c'")
+		"a/empty": "", "a/image": "PNG\x00\x00\x01", "a/paper": "%PDF-1.4", "a/.git/config": "secret",
+	}, "data.train.where=folder != 'c'", "data.train.encoding=windows-1252")
 	if m.Rows != 3 || terms != "café|moon|rocket|öl" {
 		t.Errorf("%d rows with the terms %s", m.Rows, terms)
 	}
-	for _, name := range []string{"western", "empty", "image", "paper", ".git", "cyrillic"} {
+	for _, name := range []string{"empty", "image", "paper", ".git"} {
 		if !strings.Contains(fmt.Sprint(m.Warnings), "a/"+name) {
 			t.Errorf("%s is not named in %v", name, m.Warnings)
 		}

@@ -60,7 +60,6 @@ func TestRowErrors(t *testing.T) {
 		{"1 1:5\r2:6", `x:3: value "5\r2:6" is not a number: write it in plain decimal digits`},
 		{"1 1:x" + strings.Repeat("ä", 30), `x:3: value "x` + strings.Repeat("ä", 19) + `"... is not a number: write it in plain decimal digits`},
 		{"1 1:1 \x00\x01", `x:3: is binary data, not libsvm text: give rows such as 1 3:0.5 7:1`},
-		{"1 1:\xff", `x:3: is binary data, not libsvm text: give rows such as 1 3:0.5 7:1`},
 	} {
 		if got := problem(t, write(t, "x", good+c.row+"\n2 2:2"), "x"); got != c.want {
 			t.Errorf("%q:\n got %s\nwant %s", c.row, got, c.want)
@@ -88,11 +87,11 @@ func TestFileErrors(t *testing.T) {
 		{"folder/*", "folder/*: no file matches: correct the pattern"},
 		{"empty", "empty: no rows: give data with at least one"},
 		{"comments", "comments: no rows: give data with at least one"},
-		{"short.gz", "short.gz: the gzip data is truncated: copy or download it again"},
-		{"stub.gz", "stub.gz: the gzip data is truncated: copy or download it again"},
+		{"short.gz", "short.gz: the gzip data is truncated: copy or download it again; if gzip -t accepts it, remove the few bytes after its end, such as a newline"},
+		{"stub.gz", "stub.gz: the gzip data is truncated: copy or download it again; if gzip -t accepts it, remove the few bytes after its end, such as a newline"},
 		{"text.gz", "text.gz: is not gzip data: correct the file's suffix"},
 		{"void.gz", "void.gz: is empty, not gzip data: copy or download it again"},
-		{"more.gz", "more.gz: the gzip data is corrupt: copy or download it again (gzip: invalid header)"},
+		{"more.gz", "more.gz: the gzip data is followed by other bytes, or has a header that is corrupt or has over 511 bytes in a name or comment: decompress it with gzip -d, and compress it again"},
 		{"short.zst", "short.zst: the zstd data is truncated: copy or download it again"},
 		{"text.zst", "text.zst: is not zstd data: correct the file's suffix"},
 		{"short.bz2", "short.bz2: the bzip2 data is truncated: copy or download it again"},
@@ -193,7 +192,7 @@ func TestFirstFileError(t *testing.T) {
 	whole := gzipped(generate(2000, 1))
 	dir := write(t, "a.gz", whole, "b.gz", whole[:len(whole)-5], "c.gz", "no", "d.xz", "")
 	for range 20 {
-		if got, want := problem(t, dir, "*"), "b.gz: the gzip data is truncated: copy or download it again"; got != want {
+		if got, want := problem(t, dir, "*"), "b.gz: the gzip data is truncated: copy or download it again; if gzip -t accepts it, remove the few bytes after its end, such as a newline"; got != want {
 			t.Fatalf("got %s, want %s", got, want)
 		}
 	}

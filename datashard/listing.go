@@ -23,6 +23,7 @@ import (
 	"parley/internal/job/compat"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
+	"parley/internal/parse/charset"
 	"parley/internal/parse/condition"
 	"parley/internal/plan"
 	"parley/internal/rows/table"
@@ -58,11 +59,14 @@ type Listing struct {
 	excerpt    *excerpt.Plan       // nil unless only some runs of the rows are read
 }
 
-// newListing returns a listing of a source that has no files yet. It rejects an unknown format.
+// newListing returns a listing of a source that has no files yet. It rejects an unknown format or encoding.
 func newListing(source Source, options Options) (*Listing, error) {
 	if format.Named(source.Format) == nil && source.Format != "" {
 		return nil, param.Errorf(param.Invalid, "%s: unknown format %s: the formats are %s",
 			source.Path, table.Quote(source.Format), strings.Join(format.Names(), ", "))
+	}
+	if err := charset.Validate(source.Encoding); err != nil {
+		return nil, param.Errorf(param.Invalid, "%s: %w", source.Path, err)
 	}
 	l := &Listing{options: options.withDefaults(), sizes: rawfile.DefaultLimits}
 	l.access = l.options.access()
@@ -77,7 +81,7 @@ func newListing(source Source, options Options) (*Listing, error) {
 
 // headerReader returns the reader of the files' headers.
 func (l *Listing) headerReader() *fileheader.Reader {
-	return &fileheader.Reader{Policy: l.policy, Stored: l.format, Sizes: &l.sizes}
+	return &fileheader.Reader{Policy: l.policy, Stored: l.format, Sizes: &l.sizes, Encoding: l.source.Encoding}
 }
 
 // decoderConfig describes the files to the decoder that opens them.
@@ -86,6 +90,7 @@ func (l *Listing) decoderConfig(spooler *spool.Spooler) decoder.Config {
 	return decoder.Config{
 		Files:     l.files,
 		Stored:    l.format,
+		Encoding:  l.source.Encoding,
 		Lake:      l.lake,
 		Keys:      columnuse.PartitionKeys{Names: l.keyNames, Outer: l.outerKeys},
 		Labels:    l.source.Labels.Full(),

@@ -28,7 +28,6 @@ func TestRecoded(t *testing.T) {
 	for name, files := range map[string][]string{
 		"UTF-16, little endian":   {"a.csv", inUTF16("\uFEFF"+text, binary.LittleEndian)},
 		"UTF-16, big endian":      {"a.csv", inUTF16("\uFEFF"+text, binary.BigEndian)},
-		"without byte order mark": {"a.csv", inUTF16(text, binary.LittleEndian)},
 		"compressed":              {"a.csv.gz", gzipped(inUTF16("\uFEFF"+text, binary.LittleEndian))},
 		"old Mac":                 {"a.csv", quoted},
 		"old Mac, feeds in cells": {"a.csv", strings.Replace(quoted, "two\rlines", "two\nlines", 1)},
@@ -47,13 +46,5 @@ func TestRecoded(t *testing.T) {
 	}
 	if got := cellsOf(t, Source{Path: job.Location(write(t, "a", "c,y\na\rb,1\n")), Format: "csv"}, rawfile.DefaultLimits); !slices.Equal([]string{"a\rb"}, got) {
 		t.Errorf("a \\r within a line: %q", got)
-	}
-}
-
-// TestDamagedUTF16: half a character is told by the sign for such.
-func TestDamagedUTF16(t *testing.T) {
-	text := inUTF16("\uFEFFc\nx", binary.LittleEndian) + "\x3D\xD8" + "y\x00" + "\x3D\xD8" + "z"
-	if got := cellsOf(t, Source{Path: job.Location(write(t, "a", text)), Format: "csv"}, rawfile.DefaultLimits); !slices.Equal([]string{"x\uFFFDy\uFFFD\uFFFD"}, got) {
-		t.Errorf("%q", got)
 	}
 }

@@ -33,6 +33,9 @@ type Source struct {
 	Format string
 	// FormatByName says that Format applies only if the names of the files do not tell theirs.
 	FormatByName bool
+	// Encoding is the IANA name of the encoding of the text files that have no byte order mark. Empty means UTF-8.
+	// Formats that are not text ignore it.
+	Encoding string `json:",omitempty"`
 	// Version chooses a version of a Delta or Iceberg table, by its number or name. If neither this nor AsOf is set,
 	// the newest version is read.
 	Version job.TableVersion

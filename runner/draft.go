@@ -207,5 +207,5 @@ func countFaults(err error) int {
 
 func sourceOf(t *job.Source) datashard.Source {
 	return datashard.Source{Path: t.Path, Format: t.Format, Columns: t.Columns, Labels: t.Labels, Vocab: t.Vocab,
-		Version: t.Version, AsOf: t.AsOf, Where: t.Where, LastPartitions: t.LastPartitions, Select: t.Select}
+		Encoding: t.Encoding, Version: t.Version, AsOf: t.AsOf, Where: t.Where, LastPartitions: t.LastPartitions, Select: t.Select}
 }

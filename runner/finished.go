@@ -45,6 +45,9 @@ func (s *submission) planResume(ctx context.Context) (_ *Result, err error) {
 		s.warnf("the job has already finished in %s; --force trains it again", access.ShortPath(output))
 		return &Result{Job: s.job, Report: finished, Trained: trainedJob(output)}, nil
 	case s.continues:
+		if stored, err := s.jobOf(ctx, output); err == nil { // there may be none
+			job.ResumeEncodings(s.job, stored)
+		}
 		s.keepEarlierRules(ctx, s.job)
 	}
 	return nil, nil

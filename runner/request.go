@@ -23,6 +23,7 @@ type Request struct {
 	Draft     Draft
 	Output    string   // replaces that of the job
 	Test      string   // data on which the model is measured in place of a holdout
+	Encoding  string   // of the training data, and of Test
 	Ignore    []string // columns that are no features
 	TimeLimit string   // as run.time_limit
 
@@ -45,13 +46,19 @@ type Draft struct {
 	AllRows            bool // draft from all rows, even of large data
 }
 
-// allOverrides returns the overrides that Output, Test, TimeLimit and Ignore stand for, followed by the others.
+// allOverrides returns the overrides that Output, Test, Encoding, TimeLimit and Ignore stand for, and then the others.
 func (r Request) allOverrides() (overrides []string) {
 	if r.Output != "" {
 		overrides = append(overrides, pathOverride("output", r.Output))
 	}
 	if r.Test != "" {
 		overrides = append(overrides, "data.holdout=null", "data.fold=null", pathOverride("data.test.path", r.Test))
+	}
+	if r.Encoding != "" {
+		overrides = append(overrides, "data.train.encoding="+strconv.Quote(r.Encoding))
+	}
+	if r.Encoding != "" && r.Test != "" && job.HasEncoding(cmp.Or(job.FormatOf(r.Test), "csv")) {
+		overrides = append(overrides, "data.test.encoding="+strconv.Quote(r.Encoding))
 	}
 	if r.TimeLimit != "" {
 		overrides = append(overrides, "run.time_limit="+strconv.Quote(r.TimeLimit))

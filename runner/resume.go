@@ -22,7 +22,7 @@ import (
 )
 
 // Continue resumes a job from its last checkpoint. request.Path is its output, or its ID on a standing cluster. The
-// overrides repeat those URLs of its data whose secrets were not stored.
+// overrides repeat those URLs of its data whose secrets were not stored, or name the encoding of its files.
 func (r Runner) Continue(ctx context.Context, request Request) (*Result, error) {
 	run := r.begin(request)
 	defer run.end()

@@ -196,7 +196,7 @@ func (o *profileOptions) commandLine(path string) []string {
 	args := []string{access.Quoted(path)}
 	for _, flag := range []struct{ name, value string }{
 		{"format", o.format}, {"columns", strings.Join(o.columns, ",")}, {"label", o.label}, {"labels", o.labels}, {"vocab", o.vocab},
-		{"select", strings.Join(o.store.Select, ",")}, {"version", o.version}, {"as-of", o.asOf}, {"catalog", o.store.Catalog.String()},
+		{"encoding", o.encoding}, {"select", strings.Join(o.store.Select, ",")}, {"version", o.version}, {"as-of", o.asOf}, {"catalog", o.store.Catalog.String()},
 		{"table", o.store.Table}, {"query", o.store.Query}, {"where", o.store.Where}, {"order", o.store.Order},
 	} {
 		if flag.value != "" {

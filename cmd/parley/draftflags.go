@@ -23,6 +23,7 @@ func (o *trainOptions) addDraftFlags(c *cobra.Command) {
 	f.BoolVar(&o.Draft.AllRows, "all-rows", false, "with DATA: "+allRowsUsage)
 	f.StringArrayVar(&o.Ignore, "ignore", nil,
 		"leave this `column` out of the features; short for data.read.COLUMN=ignore, and may be repeated")
+	encodingFlag(c, &o.Encoding)
 	completeFlag(c, "model", oneOf(append(kinds, "pca")...))
 	completeFlag(c, "task", oneOf("classification", "regression", "ranking"))
 	completeFlag(c, "ignore", cobra.NoFileCompletions)

@@ -17,8 +17,8 @@ import (
 	"parley/predict/offline"
 )
 
-// writePage writes the page of parley model show. data is the value of --data.
-func (m *shownModel) writePage(c *cobra.Command, file, data string) error {
+// writePage writes the page of parley model show. data and encoding are the values of those flags.
+func (m *shownModel) writePage(c *cobra.Command, file, data, encoding string) error {
 	j, err := m.MadeBy()
 	if err != nil {
 		return err
@@ -28,7 +28,7 @@ func (m *shownModel) writePage(c *cobra.Command, file, data string) error {
 		if err := access.CheckNotInput("--html", file, data, j.Data.Train.Path.Full()); err != nil {
 			return exit.With(exit.Usage, err)
 		}
-		shap, err := m.shapParts(c, data)
+		shap, err := m.shapParts(c, data, encoding)
 		if err != nil {
 			return err
 		}
@@ -59,11 +59,11 @@ func metricsCard(m *artifact.Metrics) chart.HTML {
 
 // shapParts draws the SHAP values of a sample of data. The plots show the values of single rows, so a page has them
 // only if its user names the rows.
-func (m *shownModel) shapParts(c *cobra.Command, data string) ([]chart.HTML, error) {
+func (m *shownModel) shapParts(c *cobra.Command, data, encoding string) ([]chart.HTML, error) {
 	if data == "" {
 		return []chart.HTML{chart.Text("SHAP plots show the values of single rows. To add them, give some rows with --data FILE.")}, nil
 	}
-	rows, err := m.sample(c, predictRows{Input: offline.Input{Path: job.Location(data)}})
+	rows, err := m.sample(c, predictRows{Input: offline.Input{Path: job.Location(data), Encoding: encoding}})
 	if err != nil {
 		return nil, err
 	}

@@ -21,7 +21,7 @@ import (
 func modelShowCommand() *cobra.Command {
 	var asJSON bool
 	var top int
-	var page, data string
+	var page, data, encoding string
 	c := &cobra.Command{Use: "show MODEL", Short: "Show a model's kind, metrics and largest weights",
 		Args: exactArgs("MODEL"), ValidArgsFunction: completeArgs(directories),
 		Long: `Show prints the kind and metrics of a model, and into a pipe its tensor shapes and hashes too.
@@ -44,6 +44,7 @@ Exit codes: 0 success; 1 the model is corrupt; 2 usage error, or model not found
 	c.Flags().BoolVar(&asJSON, "json", false, "print model.json with the largest weights")
 	c.Flags().StringVar(&page, "html", "", "also write a self-contained page with the metrics and charts to this file")
 	c.Flags().StringVar(&data, "data", "", "for --html of boosted trees: the rows whose SHAP values are drawn")
+	encodingFlag(c, &encoding)
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if top < 0 {
 			return exit.Usagef("--top must be at least 0")
@@ -64,7 +65,7 @@ Exit codes: 0 success; 1 the model is corrupt; 2 usage error, or model not found
 		}
 		shown.Learned, err = view.Of(m.Kind).Read(m, top, draw)
 		if err == nil && draw {
-			err = shown.writePage(c, page, data)
+			err = shown.writePage(c, page, data, encoding)
 		}
 		if err != nil {
 			return err

@@ -186,7 +186,7 @@ func (f *recommendFlags) limitCandidates(c *cobra.Command, s *predict.Scorer) er
 	if f.items == "" {
 		return nil
 	}
-	ids, err := readItems(c, s, "--items", f.items)
+	ids, err := f.readItems(c, s, "--items", f.items)
 	if err != nil {
 		return err
 	}
@@ -205,7 +205,7 @@ func (f *recommendFlags) limitCandidates(c *cobra.Command, s *predict.Scorer) er
 // excludeItems applies --exclude.
 func (f *recommendFlags) excludeItems(c *cobra.Command, s *predict.Scorer) error {
 	for _, value := range f.exclude {
-		ids, err := readItems(c, s, "--exclude", value)
+		ids, err := f.readItems(c, s, "--exclude", value)
 		if err != nil {
 			return err
 		}
@@ -219,12 +219,13 @@ func (f *recommendFlags) excludeItems(c *cobra.Command, s *predict.Scorer) error
 }
 
 // readItems returns the distinct ids that the value of a flag lists, or that its file has.
-func readItems(c *cobra.Command, s *predict.Scorer, flag, value string) (ids *dictionary.Dictionary, err error) {
+func (f *recommendFlags) readItems(c *cobra.Command, s *predict.Scorer, flag, value string) (ids *dictionary.Dictionary, err error) {
 	listed, err := listedIDs(flag, value, s.Recommender, s.Recommender.Items)
 	if listed != nil || err != nil {
 		return dictionary.Of(slices.Compact(slices.Sorted(slices.Values(listed)))), err
 	}
-	rows := predictRows{Input: offline.Input{Path: job.Location(value), IDColumns: []string{s.Recommender.Item, "item"}}}
+	rows := predictRows{Input: offline.Input{Path: job.Location(value), Encoding: f.rows.Encoding,
+		IDColumns: []string{s.Recommender.Item, "item"}}}
 	err = rows.open(c, s.Stored, func(d *offline.Dataset) (err error) {
 		ids, err = d.ReadIDs(c.Context(), s.Recommender.Items)
 		return err

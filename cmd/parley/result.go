@@ -104,6 +104,9 @@ func printResult(out io.Writer, result *runner.Result, embedded bool) error {
 		display.Fprintf(out, "job     %s\n", result.JobFile)
 	}
 	model, arguments := access.Quoted(output), cmp.Or(words.Arguments, access.Quoted(access.ShortPath(job.Location(testPath(j)).String())))
+	if name := cmp.Or(j.Data.Test, &j.Data.Train).Encoding; name != "" && words.Arguments == "" {
+		arguments += " --encoding " + name
+	}
 	display.Fprintf(out, "\nnext: parley %s %s %s%s\n      parley %s %s\n", words.Use, model, arguments, words.UseFlags, words.Show, model)
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 func resumeCommand() *cobra.Command {
 	var o trainOptions
 	c := &cobra.Command{
-		Use:   "resume OUTPUT|ID [KEY=ADDRESS...]",
+		Use:   "resume OUTPUT|ID [KEY=VALUE...]",
 		Short: "Continue a job from its last complete checkpoint",
 		Long: `Resume continues an interrupted or lost job from its last complete checkpoint, or from the start if
 it has none yet. The number of servers and trainers may differ from the first run. With the default
@@ -20,7 +20,8 @@ run.consistency bsp, the model is bit-identical to that of an uninterrupted run.
 OUTPUT is the job's output directory or s3:// URL. The job's settings are read from there, or from
 the checkpoint in its checkpoints subdirectory. ID is a job that the cluster still retains. The data
 must be unchanged and in the same location. User names, passwords and signatures in data URLs are
-not stored in the output, so pass such a URL again as KEY=ADDRESS. A custom model needs
+not stored in the output, so pass such a URL again as KEY=ADDRESS. A job that lacks the encoding
+of its files takes data.train.encoding=NAME and data.test.encoding=NAME. A custom model needs
 --allow-exec, and its files must be unchanged.
 
 The job continues in this process, or on a cluster with --cluster or --hosts. Checkpoints that

@@ -20,6 +20,7 @@ type tableSelection struct {
 	store   access.StoreRequest
 	// labels and vocab are the files that accompany some formats.
 	labels, vocab string
+	encoding      string
 }
 
 // storeFlags adds the flags of a request and of a table version, which are named after the keys of data.train.
@@ -39,6 +40,7 @@ func selectionFlags(c *cobra.Command, o *tableSelection) {
 	f.StringVar(&o.labels, "labels", "", "label file of uci-bow, matrix-market or idx data")
 	f.StringVar(&o.vocab, "vocab", "", "vocabulary file of uci-bow or matrix-market data")
 	f.StringSliceVar(&o.store.Select, "select", nil, "columns to read, separated by commas (default: all)")
+	encodingFlag(c, &o.encoding)
 	storeFlags(c, &o.store, &o.version, &o.asOf)
 }
 
@@ -47,6 +49,7 @@ func (o *tableSelection) applyTo(s *datashard.Source) {
 	s.Version, s.AsOf, s.Where = job.TableVersion(o.version), o.asOf, o.store.Where
 	s.LastPartitions, s.Pin = 0, "" // like where, these are about the data of a job
 	s.Labels, s.Vocab = cmp.Or(job.Location(o.labels), s.Labels), cmp.Or(job.Location(o.vocab), s.Vocab)
+	s.Encoding = cmp.Or(o.encoding, s.Encoding)
 	if o.store.Select != nil {
 		s.Select = o.store.Select
 	}
@@ -72,6 +75,7 @@ func formatFlags(c *cobra.Command, rows *predictRows) {
 	c.Flags().StringVar(&rows.Format, "format", "", "data format (default: from the file extension, else that of the training data)")
 	completeFlag(c, "format", oneOf(format.Names()...))
 	c.Flags().StringSliceVar(&rows.Columns, "columns", nil, "comma-separated column names, for csv and tsv files without a header; '' if there is a header (default: as in the training data)")
+	encodingFlag(c, &rows.Encoding)
 	storeFlags(c, &rows.store, &rows.Version, &rows.AsOf)
 }
 

@@ -31,6 +31,7 @@ type serveOptions struct {
 	models           []string
 	shadows, corpora []string
 	keep             []string
+	encoding         string // of the corpora and of the rows for --require
 	proxies          []string
 	require, rows    []string
 	watch            time.Duration
@@ -108,6 +109,7 @@ func (o *serveOptions) register(c *cobra.Command) {
 	f.StringArrayVar(&o.corpora, "corpus", nil, "`[NAME=]PATH` of the documents that topic model NAME searches for similar ones")
 	f.StringArrayVar(&o.keep, "keep", nil, "`[NAME=]COLUMNS` of the corpus, separated by commas, "+
 		"that each similar document has and the parameter where may use, such as id,title")
+	encodingFlag(c, &o.encoding)
 	f.StringArrayVar(&o.require, "require", nil, "`[NAME=]REQUIREMENT` that each version must meet on --require-data, such as 'auc>=0.8', as in parley evaluate; the old version stays if a new one fails")
 	f.StringArrayVar(&o.rows, "require-data", nil, "`[NAME=]PATH` of the labeled rows for --require")
 	f.StringVar(&o.recordDir, "record", "", "`DIR` in which to record each row with its prediction, as JSON lines; "+

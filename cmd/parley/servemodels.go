@@ -55,7 +55,7 @@ func (o *serveOptions) entries(args []string, remote *node.Remote) ([]serve.Entr
 	entries := make([]serve.Entry, len(args))
 	for i := range entries {
 		entries[i] = serve.Entry{Name: names[i], Loader: loader.Loader{Store: remote, Path: job.Location(paths[i]), Corpus: job.Location(corpora[i]), Warn: printWarning,
-			Keep: kept[i], Cache: cache, Require: required[i], RequireData: job.Location(rows[i]),
+			Keep: kept[i], Cache: cache, Require: required[i], RequireData: job.Location(rows[i]), Encoding: o.encoding,
 			AllowExec: o.code.allowExec, Device: o.code.device, Print: printOfModel}}
 		entries[i].ContractFile = o.contractFile(names[i], paths[i])
 		if shadows[i] != "" {

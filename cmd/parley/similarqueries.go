@@ -50,7 +50,8 @@ func (o *similarOptions) runQueries(c *cobra.Command, model string) error {
 // queriesInput returns how to read queries that are not the corpus, given the format of the training data and its
 // column of text, if it has one.
 func (o *similarOptions) queriesInput(trained, textColumn string) offline.Input {
-	in := offline.Input{Path: job.Location(o.queries), Format: o.queriesFormat, LineColumn: textColumn}
+	in := offline.Input{Path: job.Location(o.queries), Format: o.queriesFormat, LineColumn: textColumn,
+		Encoding: o.rows.Encoding}
 	known := cmp.Or(in.Format, job.FormatAt(in.Path.Full(), in.Partitions()))
 	if known == "" {
 		in.Format = o.rows.Format

@@ -63,7 +63,7 @@ func TestErrors(t *testing.T) {
 		{name: "s.csv", text: "a,b\n1,2\n\n3\n4,5\n", target: "x.csv", want: "s.csv:4: has 1 cell, the header has 2: correct the row"},
 		{name: "s.csv", text: "a,b\n1,2\n\n3\n4,5\n", target: "x.parquet", want: "s.csv:4: has 1 cell, the header has 2: correct the row"},
 		{name: "s.jsonl", text: "{\"a\":1}\n\n{\"a\":[]}\n", target: "x.arrow", want: `s.jsonl:3: field "a" is an array: give text, a number, true, false or null`},
-		{name: "s.txt", text: "good\nba\xffd\n", target: "x.jsonl", source: datashard.Source{Format: "text"}, want: "s.txt:2: the text of column text is not valid UTF-8 or contains NUL, which jsonl cannot store: correct it"},
+		{name: "s.txt", text: "good\nba\xffd\n", target: "x.jsonl", source: datashard.Source{Format: "text", Encoding: "utf-8"}, want: "s.txt:2: the text of column text is not valid UTF-8 or contains NUL, which jsonl cannot store: correct it"},
 		{name: "s.jsonl", text: "{\"a\":\"\\u0000\"}\n", target: "x.arrow", want: "s.jsonl:1: the text of column a is not valid UTF-8 or contains NUL, which arrow cannot store: correct it"},
 		{name: "s.jsonl", text: "{\"a\":[]}\n{\"a\":\"\\u0000\"}\n", target: "x.arrow", want: `s.jsonl:1: field "a" is an array: `},
 		{name: "s.jsonl", text: "{\"a\":\"\\u0000\"}\n{\"a\":[]}\n", target: "x.arrow", want: "s.jsonl:1: the text of column a is not valid UTF-8 or contains NUL"},

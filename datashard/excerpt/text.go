@@ -145,7 +145,8 @@ func (t *runReader) readHead(heads *fileheader.Reader) (err error) {
 	}
 	cut := err == nil
 	h := new(fileheader.Header)
-	if heads.Recoder(t.head, h) != nil && !h.FFM || compression.ByContent(t.head) != nil { // its lines are not its rows
+	isConverted := !heads.IsUTF8(t.head) || heads.Recoder(t.head, h) != nil && !h.FFM
+	if isConverted || compression.ByContent(t.head) != nil { // its lines are not its rows
 		return ErrNoExcerpt
 	}
 	t.parser.Quotes = csv.Plain

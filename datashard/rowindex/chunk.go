@@ -29,6 +29,7 @@ type Chunk struct {
 	peek      libsvm.RowPreview // the labels and zero ids of its libsvm rows
 	labels    LabelCounts       // of its libsvm or vw rows
 	quotes    bool              // the text has quote characters
+	invalid   int64             // the first line that is not UTF-8, from 1; 0 if none is known
 	// unlabelled counts the lines that were skipped for lack of a label.
 	unlabelled int64
 

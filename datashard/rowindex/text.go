@@ -1,6 +1,7 @@
 package rowindex
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"hash/crc32"
@@ -17,6 +18,7 @@ import (
 	"parley/datashard/spool"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
+	"parley/internal/parse/charset"
 	"parley/internal/plan"
 )
 
@@ -38,6 +40,7 @@ type textScan struct {
 	split   *DecodedSplit
 	hash    rowhash.Hash
 	offset  int64 // up to which the CRC of the last mark is computed
+	binary  bool  // the file begins with binary data, which its parser explains better than an encoding would
 }
 
 // TextScanner scans the text splits of one dataset. It is immutable.
@@ -47,6 +50,9 @@ type TextScanner struct {
 	Sizes    *rawfile.Limits   // how text is cut into chunks, and how long a row may be
 	Files    int               // the number of files in the dataset, which share the cores
 	Progress func()            // is called for each group of chunks
+
+	// ChecksEncoding makes invalid UTF-8 an error. Otherwise the parsers decide about each row.
+	ChecksEncoding bool
 }
 
 // Scan scans a split of text. It finds the rows without parsing more than where they begin, and
@@ -91,6 +97,9 @@ func (ts *TextScanner) scanTextAs(ctx context.Context, id plan.SplitID, opened *
 			if errs[i] = readers[i](ctx, &chunks[i].lines, &chunks[i].buffer); errs[i] == nil {
 				chunks[i].findRows()
 				chunks[i].hashRows()
+				if ts.ChecksEncoding {
+					chunks[i].invalid = charset.Check(chunks[i].lines.Text)
+				}
 			}
 		})
 		for i, c := range chunks[:len(readers)] {
@@ -122,6 +131,13 @@ func (t *textScan) add(c *Chunk, quoted bool) error {
 	}
 	if c.quotes && !quoted {
 		return errQuotes
+	}
+	if t.id.Part == 0 && s.Lines == 0 {
+		first, _, _ := bytes.Cut(c.lines.Text, []byte{'\n'})
+		t.binary = bytes.IndexByte(first, 0) >= 0
+	}
+	if c.invalid > 0 && !t.binary {
+		return t.notText(c)
 	}
 	t.hash.Join(c.hash.Sum, int64(len(c.at.Starts)))
 	needsMark := func(i int) bool {
@@ -168,4 +184,14 @@ func (t *textScan) tooLong(c *Chunk, quoted bool) error {
 	}
 	line := t.split.Header.Lines + t.split.Scan.Lines + int64(c.at.Total) + 1
 	return rawfile.LongRowError(t.split.Data.Path, line, t.longest, quoted)
+}
+
+// notText is the error of the chunk's first line that has invalid bytes.
+func (t *textScan) notText(c *Chunk) error {
+	if t.id.Part > 0 { // its line number is not known
+		return ErrUndivided
+	}
+	h := t.split.Header
+	line := h.Lines + t.split.Scan.Lines + c.invalid
+	return param.Errorf(param.Invalid, "%w", &charset.InvalidError{Path: t.split.Data.Path, Line: line, Encoding: h.Encoding})
 }

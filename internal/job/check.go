@@ -81,6 +81,7 @@ func (c *checker) source(path string, s *Source) {
 		byKind.store()
 	}
 	byKind.broker()
+	byKind.encoding()
 	c.distinct(join(path, "columns"), s.Columns)
 	c.distinct(join(path, "select"), s.Select)
 	if _, err := table.ParseTime(s.AsOf); s.AsOf != "" && err != nil {

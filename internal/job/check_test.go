@@ -177,7 +177,7 @@ func TestNoFaultsFollowFromFaults(t *testing.T) {
 	checkFaults(t, []faultCase{
 		{name: "no path", text: "data: {features: [{numeric: a}], text: {}}\nmodel: {kind: linear}\noutput: o\n", want: "j.yaml:1: data.train.path: is required; add it"},
 		{name: "no train", text: "data: {train: [a.csv], label: {column: a}}\nmodel: {kind: linear}\noutput: o\n",
-			want: `j.yaml:1: data.train: must be a mapping of keys (path, format, columns, labels, vocab, catalog, version, as_of, select, table, query, where, last_partitions, order, on_gap, start), not a list`},
+			want: `j.yaml:1: data.train: must be a mapping of keys (path, format, encoding, columns, labels, vocab, catalog, version, as_of, select, table, query, where, last_partitions, order, on_gap, start), not a list`},
 		{name: "format is a list", text: "data: {train: {path: a, format: [csv]}, label: {column: a}}\nmodel: {kind: linear}\noutput: o\n",
 			want: "j.yaml:1: data.train.format: must be text, not a list"},
 		{name: "text", text: "data: {train: {path: a, format: csv}, text: [[3]]}\nmodel: {kind: linear}\noutput: o\n",

@@ -37,12 +37,14 @@ type Data struct {
 
 // Source is a dataset: a file, a directory, a glob or a URL.
 type Source struct {
-	Path    Location `json:"path,omitempty" jsonschema:"minLength=1" jsonschema_description:"File, directory or glob, relative to the job file; or a URL of http, https, s3, gs, az, hdfs, webhdfs or a database. Files ending in .gz, .zst and .bz2 are decompressed."`
-	Format  string   `json:"format" jsonschema:"enum=libsvm,enum=vw,enum=csv,enum=tsv,enum=spaces,enum=jsonl,enum=text,enum=documents,enum=uci-bow,enum=matrix-market,enum=arrow,enum=parquet,enum=idx,enum=avro" jsonschema_description:"File format; inferred from the file name or contents by default, otherwise libsvm."`
-	Columns []string `json:"columns,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column names for csv, tsv and spaces files without a header."`
-	Labels  Location `json:"labels,omitempty" jsonschema:"minLength=1" jsonschema_description:"Label file, for uci-bow, matrix-market and idx."`
-	Vocab   Location `json:"vocab,omitempty" jsonschema:"minLength=1" jsonschema_description:"Vocabulary file, for uci-bow, matrix-market and libsvm."`
-	Catalog Location `json:"catalog,omitempty" jsonschema:"minLength=1" jsonschema_description:"URL of the REST catalog of an Iceberg table, in place of a path."`
+	Path   Location `json:"path,omitempty" jsonschema:"minLength=1" jsonschema_description:"File, directory or glob, relative to the job file; or a URL of http, https, s3, gs, az, hdfs, webhdfs or a database. Files ending in .gz, .zst and .bz2 are decompressed."`
+	Format string   `json:"format" jsonschema:"enum=libsvm,enum=vw,enum=csv,enum=tsv,enum=spaces,enum=jsonl,enum=text,enum=documents,enum=uci-bow,enum=matrix-market,enum=arrow,enum=parquet,enum=idx,enum=avro" jsonschema_description:"File format; inferred from the file name or contents by default, otherwise libsvm."`
+	// Encoding counts as placement, since it affects a model only through the rows, which have a hash of their own.
+	Encoding string   `json:"encoding,omitempty" affects:"placement" jsonschema:"minLength=1" jsonschema_description:"IANA name of the encoding of text files without a byte order mark, such as windows-1252 or shift_jis; UTF-8 by default."`
+	Columns  []string `json:"columns,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column names for csv, tsv and spaces files without a header."`
+	Labels   Location `json:"labels,omitempty" jsonschema:"minLength=1" jsonschema_description:"Label file, for uci-bow, matrix-market and idx."`
+	Vocab    Location `json:"vocab,omitempty" jsonschema:"minLength=1" jsonschema_description:"Vocabulary file, for uci-bow, matrix-market and libsvm."`
+	Catalog  Location `json:"catalog,omitempty" jsonschema:"minLength=1" jsonschema_description:"URL of the REST catalog of an Iceberg table, in place of a path."`
 	// Without Version, a job keeps the version that it began with.
 	Version TableVersion `json:"version,omitempty" jsonschema:"minLength=1" jsonschema_description:"Version of a Delta table, or snapshot id, branch or tag of an Iceberg table; the latest by default."`
 	AsOf    string       `json:"as_of,omitempty" jsonschema:"minLength=1" jsonschema_description:"Timestamp for time travel: reads the table version that was current then."`

@@ -32,10 +32,15 @@ var (
 	vocabFileFormats = []string{"uci-bow", MatrixMarket}        // column names in a file of their own
 	labelFormats     = slices.Concat(columnFormats, labelFileFormats)
 	tokenFormats     = slices.Concat(columnFormats, []string{"text"}) // documents that need tokenization
+	// encodedFormats are stored as text.
+	encodedFormats = slices.Concat(delimitedFormats, []string{"jsonl", "libsvm", "vw", "text", Documents, "uci-bow", MatrixMarket})
 )
 
 // IsDelimited reports whether a format is text with a separator between its cells, and perhaps a header.
 func IsDelimited(format string) bool { return slices.Contains(delimitedFormats, format) }
+
+// HasEncoding reports whether the files of a format are text.
+func HasEncoding(format string) bool { return slices.Contains(encodedFormats, format) }
 
 // HasLabelFile reports whether the labels of a format are in a separate file.
 func HasLabelFile(format string) bool { return slices.Contains(labelFileFormats, format) }
@@ -208,7 +213,7 @@ var (
 	}
 	sourceKeyFormats = []formatRule{
 		{"columns", delimitedFormats}, {"catalog", []string{"parquet"}}, {"version", []string{"parquet"}},
-		{"as_of", []string{"parquet"}}, {"where", columnFormats}, {"select", columnFormats},
+		{"as_of", []string{"parquet"}}, {"where", columnFormats}, {"select", columnFormats}, {"encoding", encodedFormats},
 		{"labels", labelFileFormats}, {"vocab", slices.Concat(vocabFileFormats, []string{"libsvm"})},
 	}
 	textKeyFormats = []formatRule{

@@ -88,14 +88,20 @@ func (j *Job) CheckWhole() error {
 }
 
 // Complete restores redacted addresses, each given as KEY=ADDRESS. Apart from their secrets they must
-// equal those in the job.
+// equal those in the job. It also takes the encodings of the sources.
 func (j *Job) Complete(addresses []string) error {
 	all := j.addresses()
 	for _, text := range addresses {
 		key, address, _ := strings.Cut(text, "=")
+		if s := sourceOfEncoding(j, key); s != nil {
+			if err := completeEncoding(j, key, s, address); err != nil {
+				return err
+			}
+			continue
+		}
 		i := slices.IndexFunc(all, func(p pathSetting) bool { return p.key == key && *p.path != "" })
 		if i < 0 {
-			return param.Errorf(param.Invalid, "%s is not an address of the job: a job resumes with its original settings, and only redacted addresses can be given", printable(key))
+			return param.Errorf(param.Invalid, "%s is not an address of the job: a job resumes with its original settings, and only redacted addresses and encodings can be given", printable(key))
 		}
 		if shown(address) != *all[i].path {
 			return param.Errorf(param.Invalid, "%s: is %s in the job, and not %s: a job must resume with the same data", key, *all[i].path, shown(address))

@@ -110,7 +110,7 @@ func (e *Events) requestOf(m *recommend.Model, id []byte) *recommend.Request {
 // idSource is Input.source for a list of ids. It does not depend on the model. A file whose name indicates no format is
 // read as one id per line.
 func (in Input) idSource() datashard.Source {
-	s := datashard.Source{Path: in.Path, Format: in.Format, Columns: in.Columns, Where: in.Where,
+	s := datashard.Source{Path: in.Path, Format: in.Format, Encoding: in.Encoding, Columns: in.Columns, Where: in.Where,
 		Version: job.TableVersion(in.Version), AsOf: in.AsOf, Unlabeled: true, Fitted: new(datashard.FittedInput)}
 	if s.Format == "" {
 		s.Format = job.FormatAt(in.Path.Full(), s.Partitions())

@@ -32,6 +32,8 @@ type Input struct {
 	Format string       // empty: from the extension of Path, else that of the training data
 	Vocab  job.Location // vocabulary file of uci-bow or matrix-market data; empty: the one next to Path, if any
 	Where  string       // row filter for formats with columns, as in datashard.Source
+	// Encoding is as in datashard.Source. It never comes from the training data.
+	Encoding string `json:",omitempty"`
 	// LastPartitions and Pin choose partitions, as in datashard.Source.
 	LastPartitions int    `json:",omitempty"`
 	Pin            string `json:",omitempty"`
@@ -191,6 +193,7 @@ func (in Input) source(m *artifact.Model) (datashard.Source, error) {
 	s.Path, s.Vocab, s.Where, s.Unlabeled, s.Keep = in.Path, in.Vocab, in.Where, !in.Labeled, in.Keep
 	s.Version, s.AsOf, s.LineColumn = job.TableVersion(in.Version), in.AsOf, in.LineColumn
 	s.LastPartitions, s.Pin = in.LastPartitions, in.Pin
+	s.Encoding = in.Encoding
 	known := cmp.Or(in.Format, job.FormatAt(in.Path.Full(), s.Partitions())) // which does not list the objects below a URL
 	if in.Format == "" && !in.HasColumns && !in.TargetsOnly && takesDocuments(m) &&
 		job.HoldsDocumentsWith(in.Path.Full(), s.Partitions(), "text") {

@@ -36,7 +36,7 @@ type Fold struct {
 func (f Fold) Open(ctx context.Context, r offline.Reader, s job.Source) (*offline.Dataset, error) {
 	in := offline.Input{Path: s.Path, Format: s.Format, Vocab: job.Location(s.MatchedVocab()), Labels: s.Labels, Where: s.Where,
 		Version: string(s.Version), AsOf: s.AsOf, LastPartitions: s.LastPartitions, Pin: s.Pin,
-		Labeled: true, Evaluation: true}
+		Encoding: s.Encoding, Labeled: true, Evaluation: true}
 	if f.Report.Split != nil {
 		in.Keep = f.Model.Job.Data.Split.Columns()
 	}

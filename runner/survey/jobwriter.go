@@ -88,6 +88,9 @@ func (w *jobWriter) source() string {
 			keys = append(keys, key+": "+scalar(value))
 		}
 	}
+	if job.HasEncoding(s.Format) {
+		add("encoding", s.source.Encoding)
+	}
 	keys = appendNames(keys, "columns", s.source.Columns)
 	add("version", string(s.source.Version))
 	add("as_of", s.source.AsOf)

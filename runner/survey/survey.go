@@ -224,7 +224,7 @@ func open(source datashard.Source,
 	with func(datashard.Source) (*datashard.Scanner, error)) (*datashard.Scanner, error) {
 	bare := datashard.Source{Path: source.Path, Format: source.Format, Version: source.Version, AsOf: source.AsOf,
 		Where: source.Where, Select: source.Select, Columns: source.Columns, Labels: source.Labels, Vocab: source.Vocab,
-		LastPartitions: source.LastPartitions, SkipsQueries: true, Spellings: source.Spellings}
+		Encoding: source.Encoding, LastPartitions: source.LastPartitions, SkipsQueries: true, Spellings: source.Spellings}
 	asTable := bare
 	asTable.Spec = source.Spec
 	asTable.Fitted, asTable.ShowTypes, asTable.GivenRead = &datashard.FittedInput{}, true, source.GivenRead

@@ -32,7 +32,7 @@ func (l Loader) follow(m *predict.Scorer) (*follower, error) {
 	if err := explain.RequireTopics(m.Stored); err != nil {
 		return nil, fmt.Errorf("--corpus: %w", err)
 	}
-	input, err := offline.Input{Path: l.Corpus, Keep: l.Keep}.Detached(m.Stored)
+	input, err := offline.Input{Path: l.Corpus, Encoding: l.Encoding, Keep: l.Keep}.Detached(m.Stored)
 	if err != nil {
 		return nil, err
 	}

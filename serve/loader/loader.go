@@ -50,6 +50,8 @@ type Loader struct {
 	Require     require.List
 	RequireData job.Location
 
+	Encoding string // of Corpus and RequireData, as in offline.Input
+
 	// AllowExec is the consent to running the code of any model that appears at Path. Without it, such a model is refused.
 	AllowExec bool
 	Device    string            // where a PyTorch module computes, as for predict.Scorer.UseDevice
@@ -162,7 +164,7 @@ func (l Loader) start(ctx context.Context, m *predict.Scorer) error {
 // check evaluates a model. The error is require.ErrUnmet if it fails a requirement.
 func (l Loader) check(ctx context.Context, m *predict.Scorer) error {
 	reader := offline.Reader{Remote: l.Store, Warn: l.Warn}
-	result, err := evaluate.Run(ctx, reader, m, offline.Input{Path: l.RequireData}, evaluate.Options{})
+	result, err := evaluate.Run(ctx, reader, m, offline.Input{Path: l.RequireData, Encoding: l.Encoding}, evaluate.Options{})
 	if err != nil {
 		return fmt.Errorf("--require-data: %w", err)
 	}

@@ -226,7 +226,8 @@ func (f *Feed) Test(ctx context.Context, test job.Source, options datashard.Opti
 // ConfigOf describes the source of a stream job.
 func ConfigOf(j *job.Job, options datashard.Options) stream.Config {
 	s := &j.Data.Train
-	c := stream.Config{Path: s.Path, Format: s.Format, Columns: s.Columns, SkipGone: s.OnGap == "skip", Options: options}
+	c := stream.Config{Path: s.Path, Format: s.Format, Encoding: s.Encoding, Columns: s.Columns,
+		SkipGone: s.OnGap == "skip", Options: options}
 	c.Exclude = []string{j.Output, j.Run.Checkpoint.To}
 	if j.Data.Test != nil {
 		c.Exclude = append(c.Exclude, j.Data.Test.Path.Full())

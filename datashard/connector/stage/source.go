@@ -26,6 +26,6 @@ func RequestOf(s *job.Source, parts int) store.Request {
 func DatasetSource(s job.Source, data *job.Data) datashard.Source {
 	isTest := data.Test != nil && s.Path == data.Test.Path && s.Path != data.Train.Path
 	return datashard.Source{Path: s.Path, Format: s.Format, Version: s.Version, AsOf: s.AsOf, Where: s.Where, Select: s.Select,
-		LastPartitions: s.LastPartitions, Pin: s.Pin, Test: isTest,
+		LastPartitions: s.LastPartitions, Pin: s.Pin, Encoding: s.Encoding, Test: isTest,
 		Columns: s.Columns, Labels: s.Labels, Vocab: s.Vocab, Classes: data.Train.Labels, Spec: datastats.SpecOf(data)}
 }

@@ -38,6 +38,8 @@ type Data struct {
 	places       map[string]func(line int64) Place // by the name of a file
 	closers      []io.Closer
 	size         Size
+
+	encoding string // of the files, as in datashard.Source
 }
 
 // Size is what a Data takes up.
@@ -114,10 +116,11 @@ func (d *Data) Empty() bool {
 	return len(d.files.Objects) == 0 && (d.files.Table == nil || len(d.files.Table.Parts) == 0)
 }
 
-// Start is datashard.Start for these rows. It sets the source's path and format. The caller closes the
-// scanner before the data.
+// Start is datashard.Start for these rows. It sets the source's path, format and encoding. The caller closes
+// the scanner before the data.
 func (d *Data) Start(ctx context.Context, source datashard.Source, options datashard.Options) (*datashard.Scanner, error) {
 	source.Path, source.Format = job.Location(d.name), d.format
+	source.Encoding = d.encoding
 	listing, err := datashard.ListSelection(ctx, source, options, d.files)
 	if err != nil {
 		return nil, err

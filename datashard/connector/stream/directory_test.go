@@ -253,7 +253,7 @@ func TestGlobAndPermit(t *testing.T) {
 // TestHeaderDespiteColumns: each later part of a file needs the file's header, if that has another order than Columns.
 func TestHeaderDespiteColumns(t *testing.T) {
 	for text, want := range map[string]string{"Y,Id\n0,1\n0,2\n": "Y,Id\n", "1,0\n2,0\n": ""} {
-		got, err := headerOf(strings.NewReader(text), int64(len(text)), []string{"id", "y"})
+		got, err := (&Config{Columns: []string{"id", "y"}}).headerOf(strings.NewReader(text), int64(len(text)))
 		if string(got) != want || err != nil {
 			t.Errorf("%q: the header %q, error %v", text, got, err)
 		}

@@ -282,7 +282,7 @@ func (c *directoryCut) advanceLocal(file objectstore.Object, f listedFile, m *fi
 	if err != nil {
 		return err
 	}
-	format := lineFormat(c.Format, f.Name, head)
+	format := c.lineFormat(f.Name, head)
 	if format == "" {
 		if m.at > 0 {
 			return errRewritten(file.Name())

@@ -10,11 +10,12 @@ import (
 	"parley/datashard/connector/objectstore"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/parse/charset"
 	"parley/internal/storage/datafile"
 )
 
 func (d *directory) Read(ctx context.Context, s Segment) (*Data, error) {
-	data := &Data{name: d.Path.Full(), format: d.Format, files: datashard.Selection{Root: d.root}}
+	data := &Data{name: d.Path.Full(), format: d.Format, encoding: d.Encoding, files: datashard.Selection{Root: d.root}}
 	data.Warnings = d.warnings()
 	for _, r := range s.Ranges {
 		if r.From.At == r.To.At {
@@ -100,8 +101,11 @@ func (d *directory) partOf(file section, from fileMark) (p filePart, err error) 
 	}
 	var header []byte
 	head, err := bytesAt(file, 0, datafile.HeadBytes)
-	if err == nil && job.IsDelimited(lineFormat(d.Format, plainName(file.name), head)) {
-		header, err = headerOf(file, from.at, d.Columns)
+	if err == nil && job.IsDelimited(d.lineFormat(plainName(file.name), head)) {
+		header, err = d.headerOf(file, from.at)
+	}
+	if mark := []byte("\uFEFF"); len(header) == 0 && charset.Of(nil, d.Encoding) != "" && bytes.HasPrefix(head, mark) {
+		header = mark // which overrules the encoding for this part too
 	}
 	before, _ := bytesAt(file, from.at-1, from.at)
 	if string(before) != "\n" { // the rest of a line that was read

@@ -16,6 +16,7 @@ import (
 	"parley/datashard/rawfile"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/parse/charset"
 	"parley/internal/storage/datafile"
 )
 
@@ -83,11 +84,12 @@ func crcBefore(f io.ReaderAt, at int64) (uint32, error) {
 }
 
 // lineFormat returns the format of a file whose lines can be read in parts, and "" for all others.
-func lineFormat(format, name string, head []byte) string {
-	format = cmp.Or(format, job.FormatOf(name), datafile.Guess(head), "libsvm")
-	utf16 := bytes.IndexByte(head, 0) >= 0 || bytes.HasPrefix(head, []byte("\xFF\xFE")) || bytes.HasPrefix(head, []byte("\xFE\xFF"))
+func (c *Config) lineFormat(name string, head []byte) string {
+	format := cmp.Or(c.Format, job.FormatOf(name), datafile.Guess(head), "libsvm")
+	from := charset.Of(head, c.Encoding)
+	isOpaque := bytes.IndexByte(head, 0) >= 0 || from != "" && !charset.KeepsASCII(from)
 	hasLines := job.IsDelimited(format) || slices.Contains([]string{"jsonl", "libsvm", "vw", "text"}, format)
-	if utf16 || isCompressed(name) || datafile.TypeOf(head) != nil || !hasLines {
+	if isOpaque || isCompressed(name) || datafile.TypeOf(head) != nil || !hasLines {
 		return ""
 	}
 	return format
@@ -187,8 +189,8 @@ func isTorn(rest, head []byte, format string) bool {
 	return endsQuoted(rest, false) || !bytes.Contains(first, []byte{'"'}) && bytes.Count(rest, comma) < bytes.Count(first, comma)
 }
 
-// headerOf returns the beginning of a csv file up to its first row. columns are those of a file without a header.
-func headerOf(f io.ReaderAt, end int64, columns []string) (header []byte, err error) {
+// headerOf returns the beginning of a csv file up to its first row.
+func (c *Config) headerOf(f io.ReaderAt, end int64) (header []byte, err error) {
 	s := newRowScanner(f, 0, end, "csv")
 	for {
 		if _, err := s.next(); errors.Is(err, io.EOF) {
@@ -198,7 +200,7 @@ func headerOf(f io.ReaderAt, end int64, columns []string) (header []byte, err er
 		}
 		text := bytes.ToLower(bytes.Trim(s.row, "\xEF\xBB\xBF\" \r\n"))
 		above := len(text) == 0 || bytes.HasPrefix(text, []byte("sep="))
-		if above || len(columns) == 0 || beginsWithHeader(f, end, columns) {
+		if above || len(c.Columns) == 0 || c.beginsWithHeader(f, end) {
 			header = append(header, s.row...)
 		}
 		if !above {
@@ -207,13 +209,12 @@ func headerOf(f io.ReaderAt, end int64, columns []string) (header []byte, err er
 	}
 }
 
-// beginsWithHeader reports whether a csv file has a header with some of the given names. It looks at the bytes up to
-// end.
-func beginsWithHeader(f io.ReaderAt, end int64, columns []string) bool {
+// beginsWithHeader reports whether a csv file has a header with some of Columns. It looks at the bytes up to end.
+func (c *Config) beginsWithHeader(f io.ReaderAt, end int64) bool {
 	const enough = 64 << 10                    // for the header and some rows; this is read for each segment
 	head, _ := bytesAt(f, 0, min(end, enough)) // the caller has just read them
-	head = append(bytes.TrimPrefix(head, []byte("\uFEFF")), '\n')
-	return csv.ReadFirstLine(head, end > enough, 0, columns).Kind == csv.KnownHeader
+	head = append(bytes.TrimPrefix(charset.Decode(head, c.Encoding), []byte("\uFEFF")), '\n')
+	return csv.ReadFirstLine(head, end > enough, 0, c.Columns).Kind == csv.KnownHeader
 }
 
 // looksComplete reports whether a file that is read as a whole has the end that its format requires. It is

@@ -14,6 +14,7 @@ import (
 	"parley/datashard/format/jsonl"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/parse/charset"
 )
 
 // message is a message of Kafka or a record of Kinesis.
@@ -127,7 +128,7 @@ type messageRow struct {
 // the magic number of a file type.
 func (m *messageCodec) newFile(s Segment, count, size int) *messageFile {
 	f := &messageFile{messageCodec: m, segment: s, schemas: map[string]writerSchema{},
-		data: &Data{name: m.name, format: m.format}, text: make([]byte, 0, size+64), rows: make([]messageRow, 0, count)}
+		data: &Data{name: m.name, format: m.format, encoding: charset.UTF8}, text: make([]byte, 0, size+64), rows: make([]messageRow, 0, count)}
 	switch m.format {
 	case "csv", "tsv":
 		f.text, f.lines = fmt.Appendf(f.text, "sep=%c\n", m.comma), 1

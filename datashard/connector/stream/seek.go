@@ -201,7 +201,7 @@ func (d *directory) rowEnd(ctx context.Context, f listedFile, end int64) (fileMa
 		return m, err
 	}
 	var torn bool
-	format := lineFormat(d.Format, f.Name, head)
+	format := d.lineFormat(f.Name, head)
 	if format == "" {
 		torn = datafile.TypeOf(head) != nil && !looksComplete(newSection(f.Name, file, f.size), head)
 	} else {

@@ -63,9 +63,10 @@ func (l Limit) withDefaults() Limit {
 type Config struct {
 	// Path is a kafka:// or kinesis:// URL, or the path or URL of a Delta table, a directory or a glob.
 	Path job.Location
-	// Format and Columns are as in datashard.Source.
-	Format  string
-	Columns []string
+	// Format, Encoding and Columns are as in datashard.Source. Messages are always UTF-8.
+	Format   string
+	Encoding string
+	Columns  []string
 	// SkipGone makes Cut continue at the earliest offset where it would return a GoneError.
 	// Segment.Skipped reports that.
 	SkipGone bool

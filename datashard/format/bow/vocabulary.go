@@ -46,7 +46,7 @@ func readVocabulary(r io.Reader, name string, columns int64, mayBeLonger bool) (
 			return Vocabulary{}, err
 		}
 		if isBinary(line) {
-			return Vocabulary{}, in.errorf("is binary data, not text: give one word per line, in UTF-8")
+			return Vocabulary{}, in.errorf("is binary data, not text: give one word per line, or set data.train.encoding or --encoding")
 		}
 		v.Lines = append(v.Lines, string(line))
 	}

@@ -25,8 +25,8 @@ func TestReadVocabulary(t *testing.T) {
 			"with one word per line. gensim records the number of all words only if it is given id2word"},
 		{"a\n\nb\n", 3, nil, "v:2: is blank: write one word per line"},
 		{"a\nb\na\n", 3, nil, `v:3: word "a" is repeated (also in line 1): words must be unique`},
-		{"a\nb\x00\n", 2, nil, "v:2: is binary data, not text: give one word per line, in UTF-8"},
-		{"a\n\xFF\n", 2, nil, "v:2: is binary data, not text: give one word per line, in UTF-8"},
+		{"a\nb\x00\n", 2, nil, "v:2: is binary data, not text: give one word per line, or set data.train.encoding or --encoding"},
+		{"a\n\xFF\n", 2, nil, "v:2: is binary data, not text: give one word per line, or set data.train.encoding or --encoding"},
 		{strings.Repeat("a", maxLine), 1, nil, "v:1: is longer than 1048576 bytes: is it the right file?"},
 	} {
 		got, err := ReadVocabulary(strings.NewReader(c.text), "v", c.words)

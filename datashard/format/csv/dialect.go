@@ -20,7 +20,7 @@ const (
 type Dialect struct {
 	Comma  byte // the separator between cells, or Blanks
 	Quotes Quotes
-	// Latin says that cells which are not UTF-8 are in Windows-1252.
+	// Latin says that the text has the encoding charset.Mixed. It is never detected.
 	Latin bool
 	// Comments says that lines which begin with "# " are no records. Only tables with spaces have them.
 	Comments bool `json:",omitempty"`

@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/internal/param"
+	"parley/internal/parse/charset"
 	"parley/internal/rows/table"
 )
 
@@ -31,16 +32,16 @@ func TestBadRows(t *testing.T) {
 		{`1,2,"3"` + "\rx", "quote: cell 3 continues after its closing quote: double the quotes inside it"},
 		{`1,"2"x,"3"y`, "quote: cell 2 continues after its closing quote: double the quotes inside it"},
 		{`1"1,2`, "columns: has 2 cells, the header has 3: correct the row"},
-		{"1,\x00,3", "binary: has a NUL byte, so it is binary data or UTF-16: convert it to text in UTF-8"},
-		{"1,\"\x00\",3", "binary: has a NUL byte, so it is binary data or UTF-16: convert it to text in UTF-8"},
-		{"\x00\x00\x00", "binary: has a NUL byte, so it is binary data or UTF-16: convert it to text in UTF-8"},
+		{"1,\x00,3", "binary: has a NUL byte, so it is binary data or UTF-16: for UTF-16, set data.train.encoding or --encoding to utf-16le or utf-16be"},
+		{"1,\"\x00\",3", "binary: has a NUL byte, so it is binary data or UTF-16: for UTF-16, set data.train.encoding or --encoding to utf-16le or utf-16be"},
+		{"\x00\x00\x00", "binary: has a NUL byte, so it is binary data or UTF-16: for UTF-16, set data.train.encoding or --encoding to utf-16le or utf-16be"},
 		{"\xEF\xBB\xBF1,2,3", "binary: begins with a byte order mark: remove it, as one is only allowed at the start of a file"},
 		{"\xEF\xBB\xBF\"1\",2,3", "binary: begins with a byte order mark: remove it, as one is only allowed at the start of a file"},
 		{"1,\xEF\xBB\xBF2,3", ""},
 		{"1,\xff,3", ""}, // nobody wants cell 2
-		{"1,2,\xC3", "utf8: cell 3 is not UTF-8: convert the file to UTF-8"},
-		{"M\xFCnchen,2,3", "utf8: cell 1 is not UTF-8: convert the file to UTF-8"},
-		{"\"\"\"\xED\xA0\x80\",2,3", "utf8: cell 1 is not UTF-8: convert the file to UTF-8"},
+		{"1,2,\xC3", "utf8: cell 3 is not UTF-8: correct it, or set data.train.encoding or --encoding"},
+		{"M\xFCnchen,2,3", "utf8: cell 1 is not UTF-8: correct it, or set data.train.encoding or --encoding"},
+		{"\"\"\"\xED\xA0\x80\",2,3", "utf8: cell 1 is not UTF-8: correct it, or set data.train.encoding or --encoding"},
 		{"1,2,1e999", ""},
 		{"1,2,\x01\x7F", ""},
 	} {
@@ -68,7 +69,7 @@ func TestUnclosed(t *testing.T) {
 		{"1,\"\"\"\n", unclosed},
 		{"1,\"2\"\"\n\n\n", unclosed},
 		{"1\",\"2\n", unclosed},
-		{"1\x00,\"2\n", "binary: has a NUL byte, so it is binary data or UTF-16: convert it to text in UTF-8"},
+		{"1\x00,\"2\n", "binary: has a NUL byte, so it is binary data or UTF-16: for UTF-16, set data.train.encoding or --encoding to utf-16le or utf-16be"},
 	} {
 		b, at := parse(t, "a,b,c\n"+c.text, ',', 3)
 		if len(b.Bad) != 1 || b.Bad[0].Row != 1 || b.Rows != 2 || b.Bad[0].Code+": "+b.Bad[0].Reason != c.want || at.Starts[1] != 6 {
@@ -117,7 +118,7 @@ func TestHeaderErrors(t *testing.T) {
 		{"a,b\rc,d\r", `the name of column 2, "b\rc", has a control character or line break: rename it`},
 		{"a\x00,b\n", binary},
 		{"a\x00", binary},
-		{"M\x81nchen\n", binary},
+		{"M\x81nchen\n", "the name of column 1 is not valid text: " + charset.Advice},
 		{"\x1F\x8B\b\x00\x00", binary + "; if it is compressed, its name must end in .gz"},
 		{"\x28\xB5\x2F\xFD\x00\n", binary + "; if it is compressed, its name must end in .zst"},
 		{strings.Repeat("x", longest) + "\n", "the header is longer than 1048576 bytes: end it with a line break, and close its quotes"},
@@ -129,7 +130,7 @@ func TestHeaderErrors(t *testing.T) {
 			t.Errorf("%.40q:\n got %v\nwant %s", c.text, err, c.want)
 		}
 	}
-	if _, err := DetectLayout([]byte("\x81\n"), false, '\t', nil); err == nil || !strings.HasPrefix(err.Error(), "is binary data, not tsv text") {
+	if _, err := DetectLayout([]byte("\x00\n"), false, '\t', nil); err == nil || !strings.HasPrefix(err.Error(), "is binary data, not tsv text") {
 		t.Error(err)
 	}
 }

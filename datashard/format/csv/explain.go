@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"unicode/utf8"
 
+	"parley/internal/parse/charset"
 	"parley/internal/report/display"
 	"parley/internal/rows/table"
 )
@@ -38,15 +39,15 @@ func (p *Parser) reject(dst *table.Batch, record []byte, code, reason string) {
 func (p *Parser) wrongBytes(record []byte) (code, reason string) {
 	switch {
 	case p.text.nul && bytes.IndexByte(record, 0) >= 0:
-		return "binary", "has a NUL byte, so it is binary data or UTF-16: convert it to text in UTF-8"
+		return "binary", "has a NUL byte, so it is binary data or UTF-16: " + charset.AdviceForNUL
 	case p.text.marks && bytes.HasPrefix(record, byteOrderMark):
 		return "binary", "begins with a byte order mark: remove it, as one is only allowed at the start of a file"
 	}
 	return "", ""
 }
 
-// wrongCell returns what is wrong with the encoding of the row that is being added, or "". It converts cells in
-// Windows-1252 to UTF-8, and stores them after the end of the text.
+// wrongCell returns what is wrong with the encoding of the row that is being added, or "". With Latin, it converts
+// such cells to UTF-8, and stores them after the end of the text.
 func (p *Parser) wrongCell(dst *table.Batch, text []byte) (code, reason string) {
 	if p.text.cleaned {
 		text = p.clean
@@ -58,13 +59,13 @@ func (p *Parser) wrongCell(dst *table.Batch, text []byte) (code, reason string) 
 			continue
 		}
 		if !p.Latin {
-			return "utf8", fmt.Sprintf("cell %d is not UTF-8: convert the file to UTF-8", c+1)
+			return "utf8", fmt.Sprintf("cell %d is not UTF-8: %s", c+1, charset.ShortAdvice)
 		}
 		if !p.text.cleaned {
 			p.clean, p.text.cleaned = append(p.clean[:0], text...), true
 		}
 		begin := len(p.clean)
-		p.clean = appendWindows1252(p.clean, text[*start:*end])
+		p.clean = charset.AppendMixed(p.clean, text[*start:*end])
 		*start, *end, text = uint32(begin), uint32(len(p.clean)), p.clean
 	}
 	return "", ""

@@ -5,6 +5,7 @@ import (
 	"unicode/utf8"
 
 	"parley/internal/param"
+	"parley/internal/parse/charset"
 	"parley/internal/rows/table"
 )
 
@@ -41,9 +42,6 @@ func readNames(text []byte, d Dialect) (names []string, next int, err error) {
 		if c.escaped {
 			name = name[:unescape(name, text[c.start:c.end], d.Quotes)]
 		}
-		if d.Latin && !utf8.Valid(name) {
-			name = appendWindows1252(nil, name)
-		}
 		if err := checkName(text, name, c, len(names)+1, d.Comma); err != nil {
 			return nil, 0, err
 		}
@@ -57,8 +55,10 @@ func readNames(text []byte, d Dialect) (names []string, next int, err error) {
 // checkName returns what is wrong with one name, if anything is. It may be empty.
 func checkName(text, name []byte, c cellSpan, column int, comma byte) error {
 	switch {
-	case bytes.IndexByte(name, 0) >= 0 || !utf8.Valid(name):
+	case bytes.IndexByte(name, 0) >= 0, !utf8.Valid(name) && table.EncodingHint(text) != "":
 		return notText(text, comma)
+	case !utf8.Valid(name):
+		return param.Errorf(param.Invalid, "the name of column %d is not valid text: %s", column, charset.Advice)
 	case c.fault != wellFormed:
 		return param.Errorf(param.Invalid, "header: %s", wrongQuote(column, c.fault))
 	case bytes.ContainsFunc(name, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7F }):

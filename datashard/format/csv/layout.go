@@ -57,7 +57,7 @@ func detectDialect(text []byte, cut bool, comma byte, columns int) (l Layout, be
 		}
 	}
 	comma = chooseSeparator(text[l.Next:], cut, comma, columns)
-	l.Comma, l.Latin = comma, isWindows1252(text)
+	l.Comma = comma
 	begin = l.Next
 	for begin < len(text) && blank(text, begin, comma) {
 		begin = find(text, begin, '\n') + 1

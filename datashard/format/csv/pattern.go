@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
+	"parley/internal/parse/charset"
 	"parley/internal/rows/table"
 )
 
@@ -172,8 +172,8 @@ func (m *headerMatcher) add(text []byte, latin bool) bool {
 	if len(text) > m.longest {
 		return m.addOther()
 	}
-	if latin && !utf8.Valid(text) {
-		text = appendWindows1252(nil, text)
+	if latin {
+		text = charset.AppendMixed(nil, text)
 	}
 	key := nameKey(string(text))
 	place, isName := m.places[key]

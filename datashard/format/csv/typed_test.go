@@ -12,6 +12,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/job/compat"
 	"parley/internal/parse/cell"
+	"parley/internal/parse/charset"
 	"parley/internal/rows/batch"
 	"parley/internal/rows/table"
 )
@@ -170,6 +171,8 @@ func TestTypedCellsMeanTheirText(t *testing.T) {
 		train, test := newTypedTable(r, s.Rules), newTypedTable(r, s.Rules)
 		want, applied := outcome(s, train, test, false)
 		got, _ := outcome(s, train, test, true)
+		// Typed files have no encoding to set.
+		want = bytes.ReplaceAll(want, []byte(charset.ShortAdvice), []byte("convert the file to UTF-8"))
 		for i, line := range bytes.Split(want, newline) {
 			if other := bytes.Split(got, newline)[i]; !bytes.Equal(line, other) {
 				t.Fatalf("seed %d, line %d: text gives\n%.3000s\ntyped cells give\n%.3000s", seed, i, line, other)

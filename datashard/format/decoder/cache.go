@@ -49,7 +49,7 @@ func (d *Decoder) convertOnce(c conversion) (*rawfile.File, error) {
 	}
 	version, changed := p.Version()
 	key, _ := cachekey.Of([]any{cachekey.Generation, p.Path, version, c.id.Part, c.id.Parts, c.id.ByRows, c.settings,
-		d.Policy.Rules(), d.Policy.Where, d.Keys.Names, p.Values}) // these types always marshal
+		d.Policy.Rules(), d.Policy.Where, d.Keys.Names, p.Values, d.Encoding}) // these types always marshal
 	need := cachedPerStored * d.storedBytes()
 	if d.InOrder { // no parsed rows are cached
 		need /= 2

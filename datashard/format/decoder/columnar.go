@@ -231,7 +231,8 @@ func (d *Decoder) openDocuments(ctx context.Context, id plan.SplitID) (*rowindex
 	group := &d.Files[id.File]
 	names := buffer.Map(group.Documents, func(f location.Document) string { return f.Name })
 	read := func(i int) ([]byte, error) { return location.ReadDocument(ctx, group.Documents[i].File, d.Access) }
-	r := document.NewReader(names, read, d.Progress)
+	paths := buffer.Map(group.Documents, func(f location.Document) string { return f.Path })
+	r := document.NewReader(names, paths, read, d.Encoding, d.Progress)
 	s, err := d.openFiltered(ctx, r, id, group.Stored)
 	if err != nil {
 		return nil, err

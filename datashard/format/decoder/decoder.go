@@ -24,6 +24,7 @@ import (
 	"parley/datashard/rowindex"
 	"parley/datashard/spool"
 	"parley/internal/param"
+	"parley/internal/parse/charset"
 	"parley/internal/parse/condition"
 	"parley/internal/plan"
 	"parley/internal/rows/table"
@@ -34,6 +35,7 @@ import (
 type Config struct {
 	Files     []location.File         // in their order; the caller closes them
 	Stored    *format.Spec            // their format
+	Encoding  string                  // of those that are text, as in datashard.Source
 	Lake      *laketable.Table        // the table whose data files they are, or nil
 	Keys      columnuse.PartitionKeys // the columns in their paths
 	Labels    string                  // the path of a separate label file, or empty
@@ -77,7 +79,7 @@ type Decoder struct {
 // New returns a decoder of a dataset. It reads only the separate label file, if that defines classes.
 func New(ctx context.Context, c Config) (d *Decoder, err error) {
 	d = &Decoder{Config: c, measured: map[string]table.ListLengths{}}
-	d.heads = &fileheader.Reader{Policy: c.Policy, Stored: c.Stored, Sizes: c.Sizes}
+	d.heads = &fileheader.Reader{Policy: c.Policy, Stored: c.Stored, Sizes: c.Sizes, Encoding: c.Encoding}
 	d.storedBytes = sync.OnceValue(func() int64 { return location.StoredBytes(d.Files) })
 	if c.Labels != "" {
 		d.number, err = d.numberLabel(ctx)
@@ -97,8 +99,10 @@ func (d *Decoder) AvoidCache() { d.cacheFailed.Store(true) }
 
 // TextScanner returns the scanner for the splits of text that the decoder opens.
 func (d *Decoder) TextScanner() *rowindex.TextScanner {
+	// Once the head of a stream has shown that the encoding is right, a damaged line must not end the stream.
+	checks := charset.IsChecked(d.Encoding) && d.Policy.Like == nil
 	return &rowindex.TextScanner{Policy: d.Policy, Stored: d.Stored, Sizes: d.Sizes, Files: len(d.Files),
-		Progress: d.Progress}
+		ChecksEncoding: checks, Progress: d.Progress}
 }
 
 // OpenSplit opens the file of a split. It decompresses and converts it if necessary.
@@ -157,9 +161,7 @@ func (d *Decoder) OpenSplit(ctx context.Context, id plan.SplitID) (*rowindex.Ope
 		}
 		return s, err
 	}
-	return d.convertToText(ctx, f.Path, f.Size, func(w io.Writer) (fileheader.Unpacked, error) {
-		return unpackers[d.Stored.Name](ctx, d, f, w)
-	})
+	return d.unpack(ctx, f)
 }
 
 // openPlain opens a file and decompresses it if its suffix or its first bytes say so.
@@ -223,7 +225,12 @@ func (d *Decoder) openSidecar(ctx context.Context, path string, do func(r io.Rea
 		return err
 	}
 	defer f.Close() // read only
-	return do(f.Reader(ctx), f.Path)
+	text, err := d.decodeUnlessIDX(ctx, f)
+	if err != nil {
+		return err
+	}
+	defer text.Close() // read only
+	return do(text.Reader(ctx), f.Path)
 }
 
 // ReadVocabulary reads the vocabulary file, which names the columns of a bag of words.

@@ -97,10 +97,7 @@ func syntaxOf(format *format.Spec, head []byte) rowSyntax {
 	if format == nil {
 		return rowSyntax{terminator: '\n', binary: bytes.IndexByte(head, 0) >= 0} // as an IDX file is
 	}
-	head = head[:min(len(head), 64<<10)]
-	if recode.UTF16ByteOrder(head) != nil {
-		head = bytes.ReplaceAll(head, []byte{0}, nil)
-	}
+	head = bytes.ReplaceAll(head[:min(len(head), 64<<10)], []byte{0}, nil) // UTF-16 has them in ASCII
 	for _, mark := range []string{string(recode.ByteOrderMark), "\xFF\xFE", "\xFE\xFF"} {
 		head = bytes.TrimPrefix(head, []byte(mark))
 	}
@@ -150,7 +147,9 @@ func (d *Decoder) findLongRow(ctx context.Context, start *rawfile.File, separato
 		return err
 	}
 	defer opened.Data.Close() // read only
-	_, err = d.TextScanner().Scan(ctx, plan.SplitID{Parts: 1}, opened)
+	scanner := d.TextScanner()
+	scanner.ChecksEncoding = false // the text may end within a character
+	_, err = scanner.Scan(ctx, plan.SplitID{Parts: 1}, opened)
 	return err
 }
 

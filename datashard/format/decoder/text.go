@@ -14,6 +14,7 @@ import (
 	"parley/datashard/rawfile"
 	"parley/datashard/rowfilter"
 	"parley/datashard/rowindex"
+	"parley/internal/parse/charset"
 	"parley/internal/plan"
 )
 
@@ -21,7 +22,7 @@ import (
 func (d *Decoder) openText(ctx context.Context, f *rawfile.File, unpacked fileheader.Unpacked,
 	separator byte) (*rowindex.OpenSplit, error) {
 	h := &fileheader.Header{Unpacked: unpacked}
-	f, head, err := d.recode(ctx, f, h)
+	f, head, err := d.recode(ctx, f, h, false)
 	if err != nil {
 		return nil, err
 	}
@@ -32,8 +33,10 @@ func (d *Decoder) openText(ctx context.Context, f *rawfile.File, unpacked filehe
 	return &rowindex.OpenSplit{Header: h, Data: f}, nil
 }
 
-// recode returns a file as normalized text, and its first bytes. It closes f if it replaces it or fails.
-func (d *Decoder) recode(ctx context.Context, f *rawfile.File, h *fileheader.Header) (*rawfile.File, []byte, error) {
+// recode returns a file as normalized text, and its first bytes. It closes f if it replaces it or fails. isDecoded
+// says that f is UTF-8, whatever the encoding of the dataset.
+func (d *Decoder) recode(ctx context.Context, f *rawfile.File, h *fileheader.Header,
+	isDecoded bool) (*rawfile.File, []byte, error) {
 	converted := h.Unpacked.Format != ""
 	head, err := d.heads.Head(f, new([]byte))
 	if err == nil && !converted {
@@ -45,6 +48,15 @@ func (d *Decoder) recode(ctx context.Context, f *rawfile.File, h *fileheader.Hea
 	}
 	if converted {
 		return f, head, nil
+	}
+	if from := charset.Of(head, d.Encoding); from != "" && !isDecoded {
+		defer f.Close() // read only
+		text, err := d.decode(ctx, f, from)
+		if err != nil {
+			return nil, nil, err
+		}
+		h.Encoding = from
+		return d.recode(ctx, text, h, true)
 	}
 	change := d.heads.Recoder(head, h)
 	if change == nil {
@@ -60,7 +72,30 @@ func (d *Decoder) recode(ctx context.Context, f *rawfile.File, h *fileheader.Hea
 	if err != nil {
 		return nil, nil, err
 	}
-	return d.recode(ctx, text, h)
+	return d.recode(ctx, text, h, true)
+}
+
+// decode returns the text of a file in UTF-8. from is its encoding. It does not close f.
+func (d *Decoder) decode(ctx context.Context, f *rawfile.File, from string) (*rawfile.File, error) {
+	return d.Spooler.Collect(f.Path, f.Size, func(to *bufio.Writer) error {
+		_, err := io.Copy(to, charset.NewReader(f.Reader(ctx), from))
+		return err
+	})
+}
+
+// decodeUnlessIDX returns the text of a matrix, or of a file of labels or words, in UTF-8. The files of the format idx
+// are binary, and stay as they are. The caller closes both the result and f.
+func (d *Decoder) decodeUnlessIDX(ctx context.Context, f *rawfile.File) (*rawfile.File, error) {
+	head, err := f.View(new([]byte), 0, min(f.Size, int64(len(recode.ByteOrderMark))))
+	if err != nil {
+		return nil, err
+	}
+	if from := charset.Of(head, d.Encoding); from != "" && d.Stored.Name != "idx" {
+		return d.decode(ctx, f, from)
+	}
+	borrowed := *f
+	borrowed.Closer = nil
+	return &borrowed, nil
 }
 
 // filterText returns a split with the rows of s that match. It takes over s.

@@ -22,6 +22,18 @@ type unpacker func(ctx context.Context, d *Decoder, f *rawfile.File, to io.Write
 // unpackers has the unpacker of each format that is converted, by its name.
 var unpackers = map[string]unpacker{"uci-bow": unpackBow, "idx": unpackIdx, "matrix-market": unpackMatrix}
 
+// unpack opens a file of a format that is converted to libsvm text. It does not close f.
+func (d *Decoder) unpack(ctx context.Context, f *rawfile.File) (*rowindex.OpenSplit, error) {
+	text, err := d.decodeUnlessIDX(ctx, f)
+	if err != nil {
+		return nil, err
+	}
+	defer text.Close() // read only
+	return d.convertToText(ctx, f.Path, f.Size, func(w io.Writer) (fileheader.Unpacked, error) {
+		return unpackers[d.Stored.Name](ctx, d, text, w)
+	})
+}
+
 // convertToText spools the output of write, and opens it as a text split. size is that of the input file.
 func (d *Decoder) convertToText(ctx context.Context, path string, size int64,
 	write func(w io.Writer) (fileheader.Unpacked, error)) (*rowindex.OpenSplit, error) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"parley/datashard/format/compression"
+	"parley/internal/parse/charset"
 	"parley/internal/rows/table"
 )
 
@@ -15,8 +16,7 @@ func LineRows(at *table.RowOffsets, text []byte) {
 	}
 }
 
-// ParseLines makes a column with one cell per line. Invalid UTF-8 is allowed (docs/guides/text.md), but NUL makes a row
-// bad.
+// ParseLines makes a column with one cell per line. Invalid UTF-8 is left to the scan, but NUL makes a row bad.
 func ParseLines(dst *table.Batch, at *table.RowOffsets, text []byte) {
 	if len(dst.Columns) != 1 {
 		dst.Columns = make([]table.Column, 1)
@@ -34,8 +34,8 @@ func ParseLines(dst *table.Batch, at *table.RowOffsets, text []byte) {
 		c.Start, c.End = append(c.Start, uint32(i)), append(c.End, uint32(i+len(bytes.TrimSuffix(text[i:end],
 			[]byte{'\r'}))))
 		if line := text[i:end]; bytes.IndexByte(line, 0) >= 0 {
-			dst.Bad.Mark(dst.Rows, "binary", "has a NUL byte, so it is binary data or UTF-16: convert it to "+
-				"text in UTF-8"+compression.Hint(line))
+			dst.Bad.Mark(dst.Rows, "binary", "has a NUL byte, so it is binary data or UTF-16: "+
+				charset.AdviceForNUL+compression.Hint(line))
 		}
 		i = end + 1
 	}

@@ -8,8 +8,7 @@ import (
 	"parley/internal/param"
 )
 
-// Notes counts documents by what was unusual about them. The key is the reason why they were skipped, or
-// windows1252 for those that were decoded with that encoding.
+// Notes counts the files that were skipped, by the reason.
 type Notes map[string]fileCount
 
 type fileCount struct {
@@ -32,13 +31,8 @@ func (n Notes) Merge(other Notes) {
 // Warnings returns a warning for each reason.
 func (n Notes) Warnings() (all []param.Warning) {
 	for _, reason := range slices.Sorted(maps.Keys(n)) {
-		code := "skipped_files"
-		format := "files that are %s are not read: %d, such as %s"
-		if reason == windows1252 {
-			code = "assumed_encoding"
-			format = "files that are not UTF-8 are read as %s: %d, such as %s"
-		}
-		all = append(all, param.Warningf(code, format, reason, n[reason].Files, strings.Join(n[reason].First, ", ")))
+		all = append(all, param.Warningf("skipped_files", "files that are %s are not read: %d, such as %s", reason,
+			n[reason].Files, strings.Join(n[reason].First, ", ")))
 	}
 	return all
 }

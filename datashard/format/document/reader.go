@@ -17,15 +17,15 @@ const (
 	MaxBytes = 64 << 20
 	// BatchFiles is how many files are read at once, which hides the latency of an object store.
 	BatchFiles = 16
-	// windows1252 is the key in Notes of the documents that were read in that encoding.
-	windows1252 = "Windows-1252"
 )
 
 // Reader reads a group of documents as a table with the columns path, folder and text. It implements
 // columnar.Source.
 type Reader struct {
 	names    []string                    // of all documents of the group, below the root of the dataset
+	paths    []string                    // of the same documents, for errors
 	read     func(i int) ([]byte, error) // returns the content of document i; it is called concurrently
+	encoding string                      // of the documents, as in datashard.Source
 	progress func()                      // is called after each batch of files
 
 	next    int     // the position of the next document to read
@@ -36,8 +36,8 @@ type Reader struct {
 
 // NewReader returns a reader of the named documents. read returns the content of one, and is called
 // concurrently. progress is called after each batch.
-func NewReader(names []string, read func(i int) ([]byte, error), progress func()) *Reader {
-	return &Reader{names: names, read: read, progress: progress, notes: Notes{}}
+func NewReader(names, paths []string, read func(i int) ([]byte, error), encoding string, progress func()) *Reader {
+	return &Reader{names: names, paths: paths, read: read, encoding: encoding, progress: progress, notes: Notes{}}
 }
 
 // Summary returns what was unusual about the documents that have been read, and a bit for each that has given no row.
@@ -94,21 +94,24 @@ func (r *Reader) NextTable(dst *table.Batch, want []int) error {
 		}
 		r.progress()
 		for i := range files {
-			r.addRow(dst, want, files[i], contents[i])
+			if err := r.addRow(dst, want, files[i], contents[i]); err != nil {
+				return err
+			}
 			r.next++
 		}
 	}
 	return nil
 }
 
-func (r *Reader) addRow(dst *table.Batch, want []int, name string, content []byte) {
-	text, note := decodeText(content)
-	if note != "" {
-		r.notes.Add(name, note)
+func (r *Reader) addRow(dst *table.Batch, want []int, name string, content []byte) error {
+	text, skipped, err := textOf(r.paths[r.next], content, r.encoding)
+	if err != nil {
+		return err
 	}
-	if text == nil {
+	if skipped != "" {
+		r.notes.Add(name, skipped)
 		r.rowless.SetBit(&r.rowless, r.next, 1)
-		return
+		return nil
 	}
 	r.batch = append(r.batch, r.next)
 	folder, _ := path.Split(name)
@@ -121,6 +124,7 @@ func (r *Reader) addRow(dst *table.Batch, want []int, name string, content []byt
 		}
 	}
 	dst.Rows++
+	return nil
 }
 
 // NoteFiltered is told which rows of the last batch have passed a row filter.

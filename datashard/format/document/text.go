@@ -1,57 +1,35 @@
 package document
 
 import (
-	"bufio"
 	"bytes"
-	"unicode/utf8"
 
-	"golang.org/x/text/encoding/charmap"
-
-	"parley/datashard/format/recode"
+	"parley/internal/param"
+	"parley/internal/parse/charset"
 )
 
-// decodeText returns the content of a file in UTF-8, or nil if it is not text. note is a key of Notes, or empty.
-func decodeText(content []byte) (text []byte, note string) {
+// textOf returns the content of a document in UTF-8, or else the reason why it is skipped. path names it in errors.
+func textOf(path string, content []byte, encoding string) (text []byte, skipped string, err error) {
 	if len(content) > MaxBytes {
-		return nil, "larger than 64 MiB"
+		return nil, "larger than 64 MiB", nil
 	}
-	if order := recode.UTF16ByteOrder(content); order != nil {
-		var converted bytes.Buffer // writing to it cannot fail
-		w := bufio.NewWriter(&converted)
-		_ = recode.FromUTF16(w, bufio.NewReader(bytes.NewReader(content)), order)
-		_ = w.Flush()
-		content = converted.Bytes()
-	}
-	content = bytes.TrimPrefix(content, recode.ByteOrderMark)
+	text = bytes.TrimPrefix(charset.Decode(content, encoding), []byte("\uFEFF"))
 	switch {
-	case len(bytes.TrimSpace(content)) == 0:
-		return nil, "empty"
+	case len(bytes.TrimSpace(text)) == 0:
+		return nil, "empty", nil
 	case bytes.HasPrefix(content, []byte("%PDF-")):
-		return nil, "PDF documents (extract their text first, for example with pdftotext)"
-	case bytes.IndexByte(content, 0) >= 0:
-		return nil, "binary"
-	case utf8.Valid(content):
-		return content, ""
+		return nil, "PDF documents (extract their text first, for example with pdftotext)", nil
+	case bytes.IndexByte(text, 0) >= 0:
+		return nil, "binary", nil
 	}
-	return guessEncoding(content)
-}
-
-// guessEncoding is decodeText for content that is not valid UTF-8.
-func guessEncoding(content []byte) (text []byte, note string) {
-	valid, invalid := 0, 0 // characters beyond ASCII
-	for _, c := range string(content) {
-		if c == utf8.RuneError {
-			invalid++
-		} else if c >= utf8.RuneSelf {
-			valid++
-		}
-	}
+	line := charset.Check(text)
 	switch {
-	case valid > 2*invalid: // damaged UTF-8
-		return bytes.ToValidUTF8(content, []byte("\uFFFD")), ""
-	case 4*invalid > len(content): // western languages have fewer accents
-		return nil, "in an unknown encoding (convert them to UTF-8, for example with iconv)"
+	case line == 0:
+		return text, "", nil
+	case encoding == charset.Mixed:
+		return charset.AppendMixed(nil, text), "", nil
+	case !charset.IsChecked(encoding):
+		return bytes.ToValidUTF8(text, []byte("\uFFFD")), "", nil
 	}
-	text, _ = charmap.Windows1252.NewDecoder().Bytes(content) // it maps every byte
-	return text, windows1252
+	invalid := &charset.InvalidError{Path: path, Line: line, Encoding: charset.Of(content, encoding)}
+	return nil, "", param.Errorf(param.Invalid, "%w", invalid)
 }

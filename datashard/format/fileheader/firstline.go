@@ -1,12 +1,14 @@
 package fileheader
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
 
 	"parley/datashard/columnuse"
 	"parley/datashard/format/csv"
+	"parley/internal/parse/charset"
 )
 
 // CSVHead is the beginning of a csv or tsv file, with the other arguments of csv.DetectLayout.
@@ -26,6 +28,30 @@ func (h CSVHead) firstLine(names []string) csv.FirstLine {
 
 // LayoutOf returns the layout of a csv or tsv file. doubt is the text of a HeaderWarning, or empty.
 func (hr *Reader) LayoutOf(h CSVHead) (layout csv.Layout, doubt string, err error) {
+	if hr.Encoding == charset.Mixed {
+		return hr.layoutOfMixed(h)
+	}
+	return hr.layoutOfUTF8(h)
+}
+
+// layoutOfMixed is LayoutOf for a file whose cells are converted when they are parsed.
+func (hr *Reader) layoutOfMixed(h CSVHead) (layout csv.Layout, doubt string, err error) {
+	stored := h.Text
+	h.Text = nil
+	for line := range bytes.Lines(stored) {
+		h.Text = charset.AppendMixed(h.Text, line)
+	}
+	layout, doubt, err = hr.layoutOfUTF8(h)
+	above := bytes.Count(h.Text[:layout.Next], []byte{'\n'})
+	layout.Latin = true
+	layout.Next = 0
+	for range above {
+		layout.Next += bytes.IndexByte(stored[layout.Next:], '\n') + 1
+	}
+	return layout, doubt, err
+}
+
+func (hr *Reader) layoutOfUTF8(h CSVHead) (layout csv.Layout, doubt string, err error) {
 	s := hr.Policy
 	if !hr.Policy.MatchesNames {
 		layout, err = h.layout(s.Columns)

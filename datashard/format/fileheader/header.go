@@ -42,6 +42,7 @@ type Header struct {
 	Doubt                  string             `json:",omitempty"`       // the text of a HeaderWarning
 	vectorcell.TextVectors                    // the columns whose strings hold vectors
 
+	Encoding   string           `json:"-"` // from which the text was decoded; empty for UTF-8
 	AllColumns csv.Layout       `json:"-"` // of a csv file, with the columns that are not read
 	Measured   []columnar.Field `json:"-"` // the columns of a text file that has Widths
 }

@@ -14,6 +14,7 @@ import (
 	"parley/datashard/format/recode"
 	"parley/datashard/rawfile"
 	"parley/internal/param"
+	"parley/internal/parse/charset"
 )
 
 // HeadBytes is how much of a file is read to find its columns.
@@ -21,9 +22,10 @@ const HeadBytes = 1 << 20
 
 // Reader finds the Header of a file in its first bytes or in its schema. It is immutable.
 type Reader struct {
-	Policy *columnuse.Policy // which columns are wanted, and under which names
-	Stored *format.Spec      // the format of the files
-	Sizes  *rawfile.Limits   // bound the length of a line
+	Policy   *columnuse.Policy // which columns are wanted, and under which names
+	Stored   *format.Spec      // the format of the files
+	Sizes    *rawfile.Limits   // bound the length of a line
+	Encoding string            // of the files, as in datashard.Source
 }
 
 // Head reads the first HeadBytes of a file, or the whole first line of jsonl if that is longer.
@@ -37,14 +39,14 @@ func (hr *Reader) Head(f *rawfile.File, buffer *[]byte) ([]byte, error) {
 	}
 }
 
-// Recoder returns a function that normalizes a file, or nil if it needs none. It handles UTF-16, unusual line endings,
+// IsUTF8 reports whether a file that begins with head needs no decoding.
+func (hr *Reader) IsUTF8(head []byte) bool { return charset.Of(head, hr.Encoding) == "" }
+
+// Recoder returns a function that normalizes UTF-8 text, or nil if it needs none. It handles unusual line endings,
 // multi-line JSON, libffm and "::" separators, and notes the last two in h.
 func (hr *Reader) Recoder(head []byte, h *Header) func(to *bufio.Writer, from *bufio.Reader) error {
-	order := recode.UTF16ByteOrder(head)
 	text := bytes.TrimPrefix(head, recode.ByteOrderMark)
 	switch {
-	case order != nil:
-		return func(to *bufio.Writer, from *bufio.Reader) error { return recode.FromUTF16(to, from, order) }
 	case hr.Stored.Name == "jsonl" && jsonl.IsMultiline(text):
 		return jsonl.Lines
 	case recode.OddLineEnds(head, hr.Stored.Quotes):
@@ -110,5 +112,5 @@ func (hr *Reader) readColumns(f *rawfile.File, h *Header, head []byte, separator
 func (hr *Reader) IsDivisible(f *rawfile.File) bool {
 	head, err := hr.Head(f, new([]byte))
 	isQuoted := hr.Stored.Quotes && bytes.IndexByte(head, '"') >= 0
-	return err == nil && hr.Recoder(head, new(Header)) == nil && !isQuoted && !hr.mayHaveWideText(head)
+	return err == nil && hr.IsUTF8(head) && hr.Recoder(head, new(Header)) == nil && !isQuoted && !hr.mayHaveWideText(head)
 }

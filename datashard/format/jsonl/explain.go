@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"unicode/utf8"
 
+	"parley/internal/parse/charset"
 	"parley/internal/rows/table"
 )
 
@@ -55,7 +56,7 @@ func notUTF8(line []byte) string {
 	for {
 		r, size := utf8.DecodeRune(line[i:])
 		if r == utf8.RuneError && size <= 1 {
-			return fmt.Sprintf("byte %d is not UTF-8: convert the file to UTF-8", i+1)
+			return fmt.Sprintf("byte %d is not UTF-8: %s", i+1, charset.ShortAdvice)
 		}
 		i += size
 	}

@@ -7,6 +7,9 @@ import (
 	"io"
 )
 
+// ByteOrderMark is that of UTF-8, with which some programs begin a file.
+var ByteOrderMark = []byte("\xEF\xBB\xBF")
+
 // OddLineEnds reports whether lines end in \r (classic Mac OS) or \r\r\n (converted twice). With quotes, a quoted \n is
 // ignored.
 func OddLineEnds(head []byte, quotes bool) bool {

@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"parley/internal/parse/charset"
 )
 
 // Quote quotes a part of the data for a message, escaped and cut short.
@@ -20,13 +22,17 @@ func Quote[T string | []byte](text T) string {
 }
 
 // EncodingHint returns advice to append to the error about a line that is not text, if its first bytes show a
-// compressed file or UTF-16. Otherwise it returns "".
+// compressed file, or ASCII in UTF-16. Otherwise it returns "".
 func EncodingHint[T string | []byte](line T) string {
-	const compressed, wide = "; if it is compressed, its name must end in ", "; it looks like UTF-16: convert it, for example with iconv -f UTF-16 -t UTF-8"
-	for _, magic := range []struct{ prefix, advice string }{{"\x1F\x8B", compressed + ".gz"}, {"\x28\xB5\x2F\xFD", compressed + ".zst"}, {"\xFF\xFE", wide}, {"\xFE\xFF", wide}} {
-		if strings.HasPrefix(string(line[:min(len(line), len(magic.prefix))]), magic.prefix) {
-			return magic.advice
-		}
+	const compressed = "; if it is compressed, its name must end in "
+	start := string(line[:min(len(line), 4)])
+	switch {
+	case strings.HasPrefix(start, "\x1F\x8B"):
+		return compressed + ".gz"
+	case start == "\x28\xB5\x2F\xFD":
+		return compressed + ".zst"
+	case len(start) == 4 && strings.Count(start, "\x00") == 2 && (start[0] == 0) == (start[2] == 0):
+		return "; " + charset.AdviceForNUL
 	}
 	return ""
 }

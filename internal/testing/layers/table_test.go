@@ -34,7 +34,7 @@ var order = [][]string{
 	// The ground: vocabulary, arithmetic, the job file, plans, what drivers stand on.
 	{"internal/net/dial", "internal/net/origin", "internal/process/garbage", "internal/process/kernelfile", "internal/process/panics", "internal/linalg/buffer", "internal/process/clock", "internal/testing/samebits", "internal/job/compat", "internal/storage/claim", "internal/storage/diskspace"},
 	{"internal/usermodel", "internal/process/simd", "internal/process/offheap", "internal/storage/dirswap", "internal/storage/filelock", "internal/storage/scratch"},
-	{"internal/usermodel/message", "internal/param", "internal/numeric/basis", "internal/report/display", "internal/parse/decimal", "internal/numeric/radix", "internal/storage/rowstore", "internal/storage/tempdir", "internal/parse/zone", "internal/linalg/parallel", "internal/testing/fieldtest", "internal/testing/fuzztest", "internal/testing/eventqueue"},
+	{"internal/usermodel/message", "internal/param", "internal/numeric/basis", "internal/report/display", "internal/parse/decimal", "internal/parse/charset", "internal/numeric/radix", "internal/storage/rowstore", "internal/storage/tempdir", "internal/parse/zone", "internal/linalg/parallel", "internal/testing/fieldtest", "internal/testing/fuzztest", "internal/testing/eventqueue"},
 	{"internal/usermodel/code", "internal/process/gpu", "internal/storage/datafile", "internal/process/memory", "internal/diagnostics/require", "internal/report/chart", "internal/stream/segment", "internal/rows/dictionary"},
 	{"internal/linalg", "internal/usermodel/modelprocess"},
 	{"internal/rows/table", "internal/linalg/gemm", "internal/linalg/gram"},
@@ -212,7 +212,7 @@ var dependencies = []dependency{
 	{"github.com/google/renameio", below("node/access", "runner", "internal/artifact", "internal/storage/checkpoint", "coordinator/coordserver", "node/launch", "serve", "cmd/parley"), "files that are replaced in one step"},
 	{"github.com/klauspost/compress", below("datashard", "runner", "internal/migrate", "internal/net/rpc", "internal/storage/checkpoint", "internal/storage/source"), "zstd, and a faster gzip"},
 	{"github.com/zeebo/xxh3", below("datashard", "predict/corpus", "internal/net/wire", "internal/feature/datastats", "node/agent", "node/upload", "node/launch"), "hashes rows, key lists, orders and uploads at memory speed"},
-	{"golang.org/x/text", below("internal/text", "internal/feature", "internal/feature/datastats", "datashard", "cmd/parley"), "Unicode normalization, Windows-1252 and display widths"},
+	{"golang.org/x/text", below("internal/text", "internal/feature", "internal/feature/datastats", "internal/parse/charset", "datashard", "cmd/parley"), "Unicode normalization, encodings and display widths"},
 	{"github.com/blevesearch/snowballstem", below("internal/text"), "stemmers"},
 	{"github.com/zoomio/stopwords", below("internal/text/lexicon"), "stop word lists, which prediction must not link"},
 	{"github.com/twmb/murmur3", below("internal/text", "internal/feature", "internal/feature/datastats", "datashard"), "the hash of features that scikit-learn and Vowpal Wabbit use"},
