@@ -157,3 +157,49 @@ func TestWeekIsThatOfISO8601(t *testing.T) {
 		}
 	}
 }
+
+// TestWhereLayoutsDiffer has texts that time.Parse reads otherwise, or only with a layout of their own. Stored models
+// depend on these results.
+func TestWhereLayoutsDiffer(t *testing.T) {
+	for text, want := range map[string]string{
+		"2016-12-31 23:59:60":           "2017-01-01T00:00:00Z",
+		"2024-01-05t10:07z":             "2024-01-05T10:07:00Z",
+		"5 Sept 2024":                   "2024-09-05T00:00:00Z",
+		"2024/1/16 4:52 pM":             "2024-01-16T16:52:00Z",
+		"2024.03.27 22:51GMT":           "2024-03-27T22:51:00Z",
+		"2024-09-28 5:19 PM-1":          "2024-09-28T18:19:00Z",
+		"Tue, 04 May 2024 5:25 AM+0:30": "2024-05-04T04:55:00Z",
+		"2024-01-05 0:30 AM":            "",
+		"2024-01-05  10:07":             "",
+		"2024-01-05 10:07+24:00":        "",
+		"20240105 10:07":                "",
+		"20240105T10:07:09":             "",
+	} {
+		got := ""
+		if at, ok := ParseTime([]byte(text), AsTime); ok {
+			got = time.Unix(at.Unix(), 0).UTC().Format(time.RFC3339)
+		}
+		if got != want {
+			t.Errorf("%q is %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestDatesAtTheEdgesOfTheCalendar(t *testing.T) {
+	for text, want := range map[string]string{
+		"0000-02-29": "0000-02-29", "9999-12-31": "9999-12-31", "2100-02-29": "", "2024-01-32": "", "2024-12-99": "",
+		"2021-W00": "2020-12-28", "2021-W01": "2021-01-04", "2020-W01": "2019-12-30", "2021-W53": "2022-01-03",
+	} {
+		got := ""
+		if seconds, ok := Period.Time([]byte(text)); ok {
+			got = time.Unix(seconds, 0).UTC().Format(time.DateOnly)
+		}
+		if got != want {
+			t.Errorf("%q is %q, want %q", text, got, want)
+		}
+	}
+	leap, _ := ParseISO([]byte("2023-12-31 23:59:60"))
+	if leap.Part(Week) != 52 || leap.Part(Year) != 2023 {
+		t.Errorf("a leap second has left its day: %+v", leap)
+	}
+}
