@@ -67,8 +67,7 @@ func (a restClient) part(ctx context.Context, at location, address string, from,
 		return edit(req)
 	})
 	var r *statusError
-	// An emulator answers a range request for an empty object with the malformed "bytes 0--1/0".
-	odd := err == nil && strings.HasSuffix(resp.Header.Get("Content-Range"), "/0")
+	odd := err == nil && isUnsatisfiable(resp)
 	if odd {
 		resp.Body.Close()
 	}

@@ -18,5 +18,10 @@ func NewIdleTimeoutTransport(patience time.Duration) *IdleTimeoutTransport {
 	return &IdleTimeoutTransport{stallTransport{next: pool, patience: patience}, pool}
 }
 
+// bounded returns a transport with the same connections, for a client that reads whole responses into memory.
+func (p *IdleTimeoutTransport) bounded() http.RoundTripper {
+	return &stallTransport{next: p.pool, patience: p.patience, limit: maxResponseBytes}
+}
+
 // CloseIdleConnections ends the connections that no request uses.
 func (p *IdleTimeoutTransport) CloseIdleConnections() { p.pool.CloseIdleConnections() }

@@ -145,22 +145,24 @@ func TestAzureAccount(t *testing.T) {
 		pairs                   []string
 		endpoint, source, fails string
 	}{
-		"key":        {[]string{"AZURE_STORAGE_ACCOUNT", "shop", "AZURE_STORAGE_KEY", azureKey}, "https://shop.blob.core.windows.net", "the key in AZURE_STORAGE_KEY", ""},
-		"signature":  {[]string{"AZURE_STORAGE_ACCOUNT", "shop", "AZURE_STORAGE_SAS_TOKEN", "?sig=x"}, "https://shop.blob.core.windows.net", "the shared access signature in AZURE_STORAGE_SAS_TOKEN", ""},
-		"public":     {[]string{"AZURE_STORAGE_ACCOUNT", "shop"}, "https://shop.blob.core.windows.net", "an anonymous request", ""},
-		"connection": {[]string{"AZURE_STORAGE_CONNECTION_STRING", "DefaultEndpointsProtocol=https;AccountName=a1;AccountKey=" + azureKey + ";EndpointSuffix=core.chinacloudapi.cn", "AZURE_STORAGE_ACCOUNT", "shop"}, "https://a1.blob.core.chinacloudapi.cn", "the key in AZURE_STORAGE_CONNECTION_STRING", ""},
-		"emulator":   {[]string{"AZURE_STORAGE_CONNECTION_STRING", "BlobEndpoint=http://127.0.0.1:1/dev/;SharedAccessSignature=sig=x"}, "http://127.0.0.1:1/dev", "the shared access signature in AZURE_STORAGE_CONNECTION_STRING", ""},
+		"key":        {[]string{"AZURE_STORAGE_ACCOUNT", "shop", "AZURE_STORAGE_KEY", azureKey}, "https://shop.blob.core.windows.net/", "the key in AZURE_STORAGE_KEY", ""},
+		"signature":  {[]string{"AZURE_STORAGE_ACCOUNT", "shop", "AZURE_STORAGE_SAS_TOKEN", "?sig=x"}, "https://shop.blob.core.windows.net/?sig=x", "the shared access signature in AZURE_STORAGE_SAS_TOKEN", ""},
+		"public":     {[]string{"AZURE_STORAGE_ACCOUNT", "shop"}, "https://shop.blob.core.windows.net/", "an anonymous request", ""},
+		"connection": {[]string{"AZURE_STORAGE_CONNECTION_STRING", "DefaultEndpointsProtocol=https;AccountName=a1;AccountKey=" + azureKey + ";EndpointSuffix=core.chinacloudapi.cn", "AZURE_STORAGE_ACCOUNT", "shop"}, "https://a1.blob.core.chinacloudapi.cn/", "the key in AZURE_STORAGE_CONNECTION_STRING", ""},
+		"emulator":   {[]string{"AZURE_STORAGE_CONNECTION_STRING", "BlobEndpoint=http://127.0.0.1:1/dev/;SharedAccessSignature=sig=x"}, "http://127.0.0.1:1/dev/?sig=x", "the shared access signature in AZURE_STORAGE_CONNECTION_STRING", ""},
 		"nothing":    {nil, "", "", "set AZURE_STORAGE_ACCOUNT"},
 		"no account": {[]string{"AZURE_STORAGE_CONNECTION_STRING", "UseDevelopmentStorage=true"}, "", "", "for an emulator, write BlobEndpoint="},
 		"bad key":    {[]string{"AZURE_STORAGE_ACCOUNT", "shop", "AZURE_STORAGE_KEY", "not base64"}, "", "", "AZURE_STORAGE_KEY has an invalid"},
+		"bad string": {[]string{"AZURE_STORAGE_CONNECTION_STRING", "AccountName=a1;AccountKey=not base64"}, "", "", "AZURE_STORAGE_CONNECTION_STRING is invalid"},
+		"bad host":   {[]string{"AZURE_STORAGE_CONNECTION_STRING", "BlobEndpoint=127.0.0.1:1;SharedAccessSignature=sig=x"}, "", "", "the address in"},
 		"bad name":   {[]string{"AZURE_STORAGE_ACCOUNT", "shop/x?y"}, "", "", "is invalid"},
 	} {
-		a, err := readAzureAccount(env(t, nil, c.pairs...))
+		a, err := newAzureStore(env(t, nil, c.pairs...), nil) // it makes no request
 		if c.fails != "" {
 			if param.KindOf(err) != param.Invalid || !strings.Contains(err.Error(), c.fails) || strings.Contains(err.Error(), "not base64") {
 				t.Errorf("%s: %v", name, err)
 			}
-		} else if err != nil || a.endpoint != c.endpoint || !strings.HasPrefix(a.source, c.source) {
+		} else if err != nil || a.client.URL() != c.endpoint || !strings.HasPrefix(a.source, c.source) {
 			t.Errorf("%s: %+v, %v", name, a, err)
 		}
 	}

@@ -13,9 +13,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob"
 	"github.com/google/go-cmp/cmp"
 
 	"parley/internal/param"
+	"parley/internal/process/panics"
 )
 
 // realStore is a server that scripts/stores.sh has started.
@@ -35,25 +37,21 @@ func realStores(t *testing.T) map[string]*realStore {
 		all[scheme] = &realStore{bucket, r, put}
 	}
 	if host := os.Getenv("PARLEY_TEST_GOOGLE"); host != "" {
-		upload(t, "POST", "http://"+host+"/storage/v1/b?project=p", []byte(`{"name":"`+name+`"}`), nil)
+		upload(t, "POST", "http://"+host+"/storage/v1/b?project=p", []byte(`{"name":"`+name+`"}`))
 		add("gs", "gs://"+name+"/", func(key string, data []byte) {
-			upload(t, "POST", "http://"+host+"/upload/storage/v1/b/"+name+"/o?uploadType=media&name="+url.QueryEscape(key), data, nil)
+			upload(t, "POST", "http://"+host+"/upload/storage/v1/b/"+name+"/o?uploadType=media&name="+url.QueryEscape(key), data)
 		}, "STORAGE_EMULATOR_HOST", host)
 	}
 	if text := os.Getenv("PARLEY_TEST_AZURE"); text != "" {
-		pairs := []string{"AZURE_STORAGE_CONNECTION_STRING", text}
-		a, err := readAzureAccount(env(t, nil, pairs...))
-		if err != nil {
-			t.Fatal(err)
-		}
-		upload(t, "PUT", a.endpoint+"/"+name+"?restype=container", nil, a)
+		client := panics.Must(azblob.NewClientFromConnectionString(text, &azblob.ClientOptions{Transport: http.DefaultClient}))
+		panics.Must(client.CreateContainer(t.Context(), name, nil))
 		add("az", "az://"+name+"/", func(key string, data []byte) {
-			upload(t, "PUT", a.endpoint+"/"+name+"/"+escaped(key), data, a)
-		}, pairs...)
+			panics.Must(client.UploadBuffer(t.Context(), name, key, data, nil))
+		}, "AZURE_STORAGE_CONNECTION_STRING", text)
 	}
 	if host := os.Getenv("PARLEY_TEST_WEBHDFS"); host != "" {
 		put := func(key string, data []byte) {
-			upload(t, "PUT", "http://"+host+"/webhdfs/v1/"+name+"/"+escaped(key)+"?op=CREATE&overwrite=true&user.name=ada", data, nil)
+			upload(t, "PUT", "http://"+host+"/webhdfs/v1/"+name+"/"+escaped(key)+"?op=CREATE&overwrite=true&user.name=ada", data)
 		}
 		add("webhdfs", "webhdfs://"+host+"/"+name+"/", put, "HADOOP_USER_NAME", "ada")
 		add("hdfs", "hdfs://"+os.Getenv("PARLEY_TEST_HDFS")+"/"+name+"/", put, "HADOOP_USER_NAME", "ada")
@@ -65,21 +63,12 @@ func realStores(t *testing.T) map[string]*realStore {
 	return all
 }
 
-// upload writes to a server, for an account of Azure if there is one.
-func upload(t *testing.T, method, url string, data []byte, a *azureAccount) {
+// upload writes to a server.
+func upload(t *testing.T, method, url string, data []byte) {
 	t.Helper()
 	req, err := http.NewRequest(method, url, bytes.NewReader(data))
 	if err != nil {
 		t.Fatal(err)
-	}
-	if a != nil {
-		if len(data) > 0 {
-			req.Header.Set("Content-Length", fmt.Sprint(len(data)))
-		}
-		req.Header.Set("X-Ms-Blob-Type", "BlockBlob")
-		if err := a.sign(req); err != nil {
-			t.Fatal(err)
-		}
 	}
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
@@ -118,7 +107,8 @@ func TestRealStoresList(t *testing.T) {
 					if o.Name != s.bucket+key && time.Since(o.Modified).Abs() > time.Hour {
 						t.Errorf("%s was just written, but is listed with the time %v", o.Name, o.Modified)
 					}
-					o.Modified = time.Time{} // only a listing has it
+					o.Modified = time.Time{} // only a listing has these
+					o.Commit = Object{}.Commit
 					if one, err := s.remote.List(context.Background(), o.Name); err != nil || one[0] != o {
 						t.Errorf("%+v when listed, then %+v, %v", o, one, err)
 					}
@@ -171,7 +161,7 @@ func TestRealErasureCoding(t *testing.T) {
 	}
 	host, folder, _ := strings.Cut(strings.TrimPrefix(web.bucket, "webhdfs://"), "/")
 	for _, op := range []string{"?op=ENABLEECPOLICY", folder + "?op=MKDIRS", folder + "?op=SETECPOLICY"} {
-		upload(t, "PUT", "http://"+host+"/webhdfs/v1/"+op+"&ecpolicy=XOR-2-1-1024k&user.name=ada", nil, nil)
+		upload(t, "PUT", "http://"+host+"/webhdfs/v1/"+op+"&ecpolicy=XOR-2-1-1024k&user.name=ada", nil)
 	}
 	data := noise(3 << 20)
 	web.put("striped", data)

@@ -57,6 +57,12 @@ func ranged(name string, resp *http.Response) (*rangeResponse, error) {
 	return a, err
 }
 
+// isUnsatisfiable reports whether a range was beyond the end of its object, which is then empty or has shrunk. For an empty
+// object, emulators send the malformed Content-Range "bytes 0--1/0".
+func isUnsatisfiable(resp *http.Response) bool {
+	return resp.StatusCode == http.StatusRequestedRangeNotSatisfiable || strings.HasSuffix(resp.Header.Get("Content-Range"), "/0")
+}
+
 // tagOf returns what identifies a version.
 func tagOf(header http.Header) string {
 	return cmp.Or(header.Get("ETag"), header.Get("Last-Modified"))

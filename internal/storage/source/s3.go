@@ -44,7 +44,7 @@ func newS3Store(getenv func(string) string, transport *IdleTimeoutTransport) (*s
 	s := &s3Store{login: l.keys, beganInOutage: l.keys.failure() != nil, payer: a.payer, host: host, options: minio.Options{
 		Creds:      credentials.New(l.keys),
 		Secure:     secure,
-		Transport:  &s3RetryTransport{transport},
+		Transport:  &transientTransport{transport},
 		Region:     a.region, // if empty, each bucket is asked for its own
 		MaxRetries: 1,        // this package does the retries
 	}}

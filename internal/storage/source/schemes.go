@@ -28,7 +28,7 @@ func init() { // avoids an initialization cycle
 		"gs": {"bucket", "bucket", "key", "Google credentials come from GOOGLE_APPLICATION_CREDENTIALS or from gcloud", named(googleName),
 			func(r *Remote) (listableStore, error) { return newGoogleStore(r.options.Getenv, r.transport) }},
 		"az": {"container", "container", "path", "the account comes from AZURE_STORAGE_ACCOUNT, with AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN", named(azureName),
-			func(r *Remote) (listableStore, error) { return newAzureStore(r.options.Getenv, r.transport) }},
+			func(r *Remote) (listableStore, error) { return newAzureStore(r.options.Getenv, r.transport.bounded()) }},
 		"webhdfs": {"namenode", "namenode:9870", "path", hdfsLogin, isHost,
 			func(r *Remote) (listableStore, error) { return newWebHDFS(r.options.Getenv, r.transport), nil }},
 		"hdfs": {"namenode", "namenode:8020", "path", hdfsLogin, isHost,

@@ -155,6 +155,36 @@ func TestStoreErrors(t *testing.T) {
 	}
 }
 
+// TestAzureRequests: the client makes one signed request for each attempt, and a signature stays out of errors.
+func TestAzureRequests(t *testing.T) {
+	s := newFakeStore(t, "a.csv")
+	s.play(times(1000, status(500))...)
+	_, err := remotes(t, s)["az://bucket/"].List(t.Context(), "az://bucket/a.csv")
+	seen := s.requests()
+	if len(seen) != 5 || seen[0].Header.Get("Range") != "bytes=0-0" || !strings.HasPrefix(seen[0].Header.Get("Authorization"), "SharedKey account:") {
+		t.Errorf("%v after the requests %v", err, seen)
+	}
+
+	r := New(Options{Backoff: time.Millisecond, Getenv: env(t, nil, "AZURE_STORAGE_CONNECTION_STRING", "BlobEndpoint="+s.URL+"/account;SharedAccessSignature=sig=planted\n")})
+	defer r.Close()
+	for _, f := range []fault{drop, status(403), send(200, "<html")} {
+		s.play(times(1000, f)...)
+		_, err := r.List(t.Context(), "az://bucket/")
+		if err == nil || strings.Contains(err.Error(), "planted") || s.requests()[0].URL.Query().Get("sig") != "planted" {
+			t.Errorf("%v after the requests %v", err, s.requests())
+		}
+	}
+}
+
+func TestAzurePublicContainerAtEndpoint(t *testing.T) {
+	s := newFakeStore(t, "a.csv")
+	r := New(Options{Getenv: env(t, nil, "AZURE_STORAGE_CONNECTION_STRING", "BlobEndpoint="+s.URL+"/account;SharedAccessSignature=")})
+	defer r.Close()
+	if got := string(readAll(t, open(t, r, "az://bucket/a.csv"))); got != "data of a.csv" || s.requests()[0].Header.Get("Authorization") != "" {
+		t.Errorf("%q after the requests %v", got, s.requests())
+	}
+}
+
 func TestStoresAreReadOnly(t *testing.T) {
 	for bucket, r := range remotes(t, newFakeStore(t)) {
 		err := r.Put(context.Background(), bucket+"x", strings.NewReader("abc"), 3)

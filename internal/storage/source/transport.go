@@ -11,7 +11,7 @@ import (
 	"parley/internal/param"
 )
 
-// maxResponseBytes bounds responses of S3 that are not data. A page of a listing has 1000
+// maxResponseBytes bounds responses of object stores that are not data. A page of a listing has 1000
 // keys of up to 1 KiB, which escaping makes three times as long.
 const maxResponseBytes = 16 << 20
 

@@ -8,15 +8,15 @@ import (
 	"parley/internal/param"
 )
 
-// s3RetryTransport turns S3 responses that can be retried into transient errors. The S3 client
-// keeps the code of such a response, but not its Retry-After.
-type s3RetryTransport struct{ next http.RoundTripper }
+// transientTransport turns responses that can be retried into transient errors. It lies below the stores' own clients, whose
+// retries are off, so that all stores follow one policy.
+type transientTransport struct{ next http.RoundTripper }
 
-// codeOfError finds the code in a response of S3.
+// codeOfError finds the code in a response of S3 or Azure.
 var codeOfError = regexp.MustCompile(`<Code>(\w{1,64})</Code>`)
 
 // RoundTrip implements [http.RoundTripper].
-func (p *s3RetryTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+func (p *transientTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	resp, err := p.next.RoundTrip(req)
 	if err != nil {
 		return nil, err
