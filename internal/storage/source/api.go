@@ -3,8 +3,6 @@ package source
 import (
 	"context"
 	"encoding/json"
-	"encoding/xml"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -14,12 +12,13 @@ import (
 	"parley/internal/param"
 )
 
-// restClient sends requests to the REST APIs of object stores.
-type restClient struct{ client *http.Client }
-
-func newRESTClient(transport http.RoundTripper) restClient {
-	return restClient{&http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}
+// newHTTPClient returns a client that follows no redirects, which would take credentials elsewhere.
+func newHTTPClient(transport http.RoundTripper) *http.Client {
+	return &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 }
+
+// restClient sends requests to the REST API of WebHDFS.
+type restClient struct{ client *http.Client }
 
 // statusError is a response whose status is not 2xx.
 type statusError struct {
@@ -49,47 +48,20 @@ func (a restClient) do(at location, req *http.Request) (*http.Response, error) {
 	return nil, &statusError{resp.StatusCode, resp.Header, body}
 }
 
-func (a restClient) get(ctx context.Context, at location, address string, edit func(*http.Request) error) (*http.Response, error) {
+func (a restClient) get(ctx context.Context, at location, address string) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
 		return nil, param.Errorf(param.Invalid, "%s: cannot create the request: %w", at.name, redact(err))
 	}
-	if err := edit(req); err != nil {
-		return nil, err
-	}
 	return a.do(at, req)
-}
-
-// part requests the bytes [from, to) of an object.
-func (a restClient) part(ctx context.Context, at location, address string, from, to int64, edit func(*http.Request) error) (*rangeResponse, http.Header, error) {
-	resp, err := a.get(ctx, at, address, func(req *http.Request) error {
-		req.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", from, to-1))
-		return edit(req)
-	})
-	var r *statusError
-	odd := err == nil && isUnsatisfiable(resp)
-	if odd {
-		resp.Body.Close()
-	}
-	if odd || errors.As(err, &r) && r.status == http.StatusRequestedRangeNotSatisfiable {
-		resp, err = a.get(ctx, at, address, edit) // ask without a range: the object is empty, or has shrunk
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	found, err := ranged(at.name, resp)
-	if err != nil {
-		resp.Body.Close()
-	}
-	return found, resp.Header, err
 }
 
 // escaped escapes a key for a URL path, semicolons included: Java servers take them for path parameters.
 func escaped(key string) string { return strings.ReplaceAll(url.PathEscape(key), "%2F", "/") }
 
-// read decodes the response to a request for a URL, as JSON or XML.
-func (a restClient) read(ctx context.Context, at location, address string, edit func(*http.Request) error, into any) error {
-	resp, err := a.get(ctx, at, address, edit)
+// read decodes the JSON response to a request for a URL.
+func (a restClient) read(ctx context.Context, at location, address string, into any) error {
+	resp, err := a.get(ctx, at, address)
 	if err != nil {
 		return err
 	}
@@ -101,11 +73,7 @@ func (a restClient) read(ctx context.Context, at location, address string, edit 
 	if len(body) == maxResponseBytes {
 		return param.Errorf(param.Corrupt, "%s: %w", at.name, errTooLong)
 	}
-	decode := json.Unmarshal
-	if strings.Contains(resp.Header.Get("Content-Type"), "xml") {
-		decode = xml.Unmarshal
-	}
-	if err := decode(body, into); err != nil {
+	if err := json.Unmarshal(body, into); err != nil {
 		return param.Errorf(param.Corrupt, "%s: cannot parse the server's response: %w: check the URL and the endpoint of the store", at.name, err)
 	}
 	return nil

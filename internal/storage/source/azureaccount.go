@@ -15,7 +15,7 @@ import (
 // newAzureStore returns a client for the account in the variables that the tools of Azure use. A connection string wins.
 func newAzureStore(getenv func(string) string, transport http.RoundTripper) (*azureStore, error) {
 	options := new(service.ClientOptions)
-	options.Transport = newRESTClient(&transientTransport{transport}).client
+	options.Transport = newHTTPClient(&transientTransport{transport})
 	options.Retry.MaxRetries = -1
 	options.PerCallPolicies = []policy.Policy{standardRange{}}
 	if text := strings.TrimSpace(getenv("AZURE_STORAGE_CONNECTION_STRING")); text != "" {

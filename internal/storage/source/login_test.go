@@ -121,7 +121,7 @@ func TestGoogleTokensAreRenewed(t *testing.T) {
 	defer r.Close()
 	r.buckets["gs"] = func() (listableStore, error) {
 		g, err := newGoogleStore(env(t, nil, "GOOGLE_APPLICATION_CREDENTIALS", file), r.transport)
-		g.base = s.URL
+		g.client.BasePath = s.URL + "/storage/v1/"
 		return g, err
 	}
 	f := open(t, r, "gs://bucket/key")

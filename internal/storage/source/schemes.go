@@ -26,7 +26,7 @@ func init() { // avoids an initialization cycle
 		"s3": {"bucket", "bucket", "key", "S3 credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY or from AWS_PROFILE", s3utils.CheckValidBucketName,
 			func(r *Remote) (listableStore, error) { return newS3Store(r.options.Getenv, r.s3) }},
 		"gs": {"bucket", "bucket", "key", "Google credentials come from GOOGLE_APPLICATION_CREDENTIALS or from gcloud", named(googleName),
-			func(r *Remote) (listableStore, error) { return newGoogleStore(r.options.Getenv, r.transport) }},
+			func(r *Remote) (listableStore, error) { return newGoogleStore(r.options.Getenv, r.transport.bounded()) }},
 		"az": {"container", "container", "path", "the account comes from AZURE_STORAGE_ACCOUNT, with AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN", named(azureName),
 			func(r *Remote) (listableStore, error) { return newAzureStore(r.options.Getenv, r.transport.bounded()) }},
 		"webhdfs": {"namenode", "namenode:9870", "path", hdfsLogin, isHost,

@@ -23,7 +23,7 @@ type webHDFS struct {
 }
 
 func newWebHDFS(getenv func(string) string, transport http.RoundTripper) *webHDFS {
-	return &webHDFS{newRESTClient(transport), hadoopUser(getenv)}
+	return &webHDFS{restClient{newHTTPClient(transport)}, hadoopUser(getenv)}
 }
 
 // url is that of an operation on a path.
@@ -32,8 +32,6 @@ func (w *webHDFS) url(at location, path, operation string, more url.Values) stri
 	maps.Copy(query, more)
 	return "http://" + withPort(at.bucket, "9870") + "/webhdfs/v1/" + escaped(path) + "?" + query.Encode()
 }
-
-func asIs(*http.Request) error { return nil }
 
 // fileStatus is what a namenode says of a file or directory.
 type fileStatus struct {
@@ -51,7 +49,7 @@ func (w *webHDFS) get(ctx context.Context, at location, tag string, from, to int
 	resp, failed := w.open(ctx, at, from, to)
 	// Stat after opening: if the file is still the listed version, so is the opened one.
 	var is struct{ FileStatus fileStatus }
-	err := w.read(ctx, at, w.url(at, at.key, "GETFILESTATUS", nil), asIs, &is)
+	err := w.read(ctx, at, w.url(at, at.key, "GETFILESTATUS", nil), &is)
 	node := is.FileStatus.node()
 	if err == nil && node.folder {
 		err = isFolder(at)
@@ -73,7 +71,7 @@ func (w *webHDFS) open(ctx context.Context, at location, from, to int64) (*http.
 	query := url.Values{"offset": {fmt.Sprint(from)}, "length": {fmt.Sprint(to - from)}}
 	for {
 		asked := w.url(at, at.key, "OPEN", query)
-		resp, err := w.restClient.get(ctx, at, asked, asIs)
+		resp, err := w.restClient.get(ctx, at, asked)
 		var r *statusError
 		if !errors.As(err, &r) || r.status != http.StatusTemporaryRedirect {
 			return resp, err
@@ -87,7 +85,7 @@ func (w *webHDFS) open(ctx context.Context, at location, from, to int64) (*http.
 		}
 		// A namenode keeps redirecting to a dead datanode for some minutes, so after a failure ask it once for another
 		// one.
-		resp, err = w.restClient.get(ctx, at, there.String(), asIs)
+		resp, err = w.restClient.get(ctx, at, there.String())
 		var later *transientError
 		if !errors.As(err, &later) || query.Has("excludedatanodes") {
 			return resp, err
@@ -106,7 +104,7 @@ func (w *webHDFS) pages(at location, prefix string, deep bool) listPager {
 				RemainingEntries int
 			}
 		}
-		if err := w.read(ctx, at, w.url(at, folder, "LISTSTATUS_BATCH", url.Values{"startAfter": {after}}), asIs, &page); err != nil {
+		if err := w.read(ctx, at, w.url(at, folder, "LISTSTATUS_BATCH", url.Values{"startAfter": {after}}), &page); err != nil {
 			return nil, false, w.explain(at, err)
 		}
 		nodes = buffer.Map(page.DirectoryListing.PartialListing.FileStatuses.FileStatus, fileStatus.node)

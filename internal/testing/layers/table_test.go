@@ -226,6 +226,7 @@ var dependencies = []dependency{
 	{"github.com/cenkalti/backoff/v7", drivers, "retries with exponential backoff"},
 	{"github.com/minio/minio-go/v7", below("internal/storage/source"), "objects in S3"},
 	{"github.com/Azure/azure-sdk-for-go/sdk", below("internal/storage/source"), "objects in Azure Blob Storage"},
+	{"google.golang.org/api", below("internal/storage/source"), "objects in Google Cloud Storage"},
 	{"github.com/twmb/franz-go", below("datashard/connector/stream"), "the protocol of Kafka"},
 	{"github.com/aws/aws-sdk-go-v2", below("datashard/connector/stream", "internal/storage/source"), "Kinesis, and the credential chain of AWS"},
 	{"github.com/aws/smithy-go", below("internal/storage/source"), "the logger of the AWS SDK"},
