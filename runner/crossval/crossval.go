@@ -7,6 +7,7 @@ package crossval
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -45,6 +46,9 @@ func (f Fold) Open(ctx context.Context, r offline.Reader, s job.Source) (*offlin
 
 // Predict writes the predictions for the held-out rows of a dataset from Open to a new file.
 func (f Fold) Predict(ctx context.Context, d *offline.Dataset, path string) error {
+	if f.Report.Split != nil && f.Report.HoldoutKeys == nil {
+		return errors.New("the report of the fold does not say which rows data.split holds out: train it again")
+	}
 	file, err := os.Create(path)
 	if err != nil {
 		return err

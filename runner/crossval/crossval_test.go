@@ -174,4 +174,6 @@ func TestFoldOfGroups(t *testing.T) {
 	wantError(t, f.Predict(cancelled, d, write(t, "fold.csv", "")), "canceled")
 	_, err = f.Outcomes(cancelled, d)
 	wantError(t, err, "canceled")
+	f.Report.HoldoutKeys = nil
+	wantError(t, f.Predict(t.Context(), d, write(t, "fold.csv", "")), "train it again")
 }
