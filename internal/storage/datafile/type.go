@@ -130,12 +130,15 @@ func FormatOf(head []byte) string {
 // bagOfWords matches the three numbers and the first count of a UCI bag of words, whose name may not show its format.
 var bagOfWords = regexp.MustCompile(`^(\d+[ \r]*\n){3}\d+ \d+ \d+\s`)
 
+// quotedCell matches the separator before a cell in quotes, and that cell, also if the end of the head cuts it off.
+var quotedCell = regexp.MustCompile(`(^|[,;\t\n])"(?:[^"]|"")*(?:"|$)`)
+
 // Guess is like FormatOf, but also takes text that looks like a table for csv or spaces, and knows uci-bow.
 func Guess(head []byte) string {
 	switch format := FormatOf(head); {
 	case format != "" || TypeOf(head) != nil:
 		return format
-	case looksLikeTable(head):
+	case looksLikeTable(head) || looksLikeTable(quotedCell.ReplaceAll(head, []byte("${1}x"))):
 		return "csv"
 	case bagOfWords.Match(head):
 		return "uci-bow"
