@@ -46,6 +46,9 @@ func New(name string, spec []byte, report *artifact.Report) (*Run, error) {
 	r := &Run{Name: name, Report: report, Settings: map[string]json.RawMessage{}, chosen: map[string]bool{}}
 	flatten(r.Settings, "", settings)
 	delete(r.Settings, "data.earlier") // long, and model.init_sha256 stands for it
+	if key := "data.quality.max_bad_rows"; string(r.Settings[key]) == "0" {
+		delete(r.Settings, key) // the default, which some other settings make explicit
+	}
 	var j job.Job
 	r.standardized = json.Unmarshal(spec, &j) == nil && !j.Run.HasRawUnits() && !j.Model.RawPenalty && !j.Method().RawRows
 	if report != nil {

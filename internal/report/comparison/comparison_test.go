@@ -25,7 +25,7 @@ func TestTableShowsChosenValues(t *testing.T) {
 }
 
 func TestTableHidesInternalFields(t *testing.T) {
-	internal := newRun(t, `{"auto_loss": "any", "open": {"rules": 1}, "data": {"rules": 4}, "run": {"rules": 2, "seed": 7},
+	internal := newRun(t, `{"auto_loss": "any", "open": {"rules": 1}, "data": {"rules": 4, "quality": {"max_bad_rows": 0}}, "run": {"rules": 2, "seed": 7},
 		"model": {"expected_label": true, "open_loss": {"x": 1}, "init_sha256": "ab"}}`)
 	want := []Row{{"model.init_sha256", []Cell{{Text: "ab"}, {Text: "-"}}}, {"run.seed", []Cell{{Text: "7"}, {Text: "-"}}}}
 	if diff := cmp.Diff(want, settingRows(internal, newRun(t, `{}`))); diff != "" {
