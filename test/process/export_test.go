@@ -209,3 +209,12 @@ func TestShowHeaviest(t *testing.T) {
 	}
 	p.refused(exitUsage, "--top must be at least 0", "model", "show", "out", "--top", "-1")
 }
+
+func TestLightGBMRefusesMissingCodes(t *testing.T) {
+	t.Parallel()
+	p := glmPlace(t)
+	p.write("codes.csv", "x,y\n"+strings.Repeat("-999,1\n1.5,0\n2.5,0\n3.5,1\n", 50))
+	p.write("codes.yaml", `{data: {train: codes.csv, label: y, missing: ["-999"]}, model: {kind: gbdt, trees: 2}, output: out}`)
+	p.ok("train", "codes.yaml")
+	p.refused(exitUsage, "the numbers [-999] of data.missing", "model", "export", "out", "--to", "lightgbm", "--out", "model.txt")
+}

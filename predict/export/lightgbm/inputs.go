@@ -27,6 +27,10 @@ func (e *exporter) addInputs() error {
 		return e.addSparseInputs()
 	}
 	rules, names, columns := e.Transform.CellRules(), e.inputNames(), e.Transform.Layout().Names()
+	if len(rules.Codes) > 0 {
+		return param.Errorf(param.Invalid, "LightGBM would take the numbers %v of data.missing for values: train on data "+
+			"that has empty cells in their place, or export to onnx or sql", rules.Codes)
+	}
 	for i, f := range e.Fitted() {
 		span, name := &e.Spans[i], names[i]
 		switch {
@@ -53,9 +57,6 @@ func (e *exporter) addInputs() error {
 		} else if span.Time {
 			e.note("pass %s as days since 1970, with their fraction, %s", name, clockOf(f.Column, &rules))
 		}
-	}
-	if len(rules.Codes) > 0 {
-		e.note("LightGBM does not know data.missing: replace the numbers %v by NaN", rules.Codes)
 	}
 	return nil
 }
