@@ -163,8 +163,8 @@ type SaveModelResponse struct {
 	Penalty float64
 	// ModelStatistics are numbers that the model's kind has computed from the trained model, in a layout that only the
 	// hooks of that kind know. The coordinator passes them on to those hooks, for the report, for warnings and for the
-	// epochs of data.refit. Examples are the share of each topic, the singular values and residuals of lsi, the
-	// overdispersion under model.inference, and the number of trees that gbdt has kept. Most kinds have none.
+	// epochs of data.refit. Examples are the share of each topic, the singular values and residuals of lsi, and the
+	// number of trees that gbdt has kept. Most kinds have none.
 	ModelStatistics []float64
 	// Terms has the heaviest terms of each topic, as JSON that the coordinator does not read.
 	Terms []byte

@@ -32,7 +32,7 @@ model.inference.`,
   parley model summary runs/claims --robust --confidence 0.99
   parley model summary runs/claims --json`}
 	c.Flags().BoolVar(&asJSON, "json", false, "print the table as JSON")
-	c.Flags().BoolVar(&robust, "robust", false, "use robust standard errors (the sandwich estimator HC0)")
+	c.Flags().BoolVar(&robust, "robust", false, "use robust standard errors (the sandwich estimator HC0); the default for overdispersed counts")
 	c.Flags().Float64Var(&confidence, "confidence", 0.95, "confidence level of the intervals")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if !(confidence > 0 && confidence < 1) {
@@ -48,6 +48,9 @@ model.inference.`,
 			return exit.With(exit.Failed, err)
 		} else if err != nil {
 			return err
+		}
+		if !c.Flags().Changed("robust") {
+			robust = table.Overdispersion > 0
 		}
 		s := table.Summary(m.Kind, confidence, robust)
 		if asJSON {
@@ -87,8 +90,8 @@ func printFitStatistics(out io.Writer, s *inference.Summary) error {
 	display.Fprintf(w, "kind\t%s\nrows\t%d\n", s.Kind, s.Rows)
 	display.Fprintf(w, "deviance\t%.8g on %d degrees of freedom\nnull deviance\t%.8g on %d\n", s.Deviance, s.Freedom, s.NullDeviance, s.Rows-1)
 	display.Fprintf(w, "dispersion\t%.6g\nAIC\t%s\n", s.Dispersion, digits(s.AIC, 8))
-	if s.Overdispersion > 0 && !s.Robust {
-		display.Fprintf(w, "overdispersion\t%.3g times the Poisson variance: standard errors and p-values are too small; use --robust\n", s.Overdispersion)
+	if s.Overdispersion > 0 {
+		display.Fprintf(w, "overdispersion\t%.3g times the Poisson variance, so only robust standard errors are valid\n", s.Overdispersion)
 	}
 	if len(s.References) > 0 {
 		display.Fprintf(w, "reference levels\t%s\n", someNames(s.References))

@@ -6,7 +6,6 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/artifact/inference"
-	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/job/kind"
@@ -68,23 +67,4 @@ func (Hooks) Finish(files map[string][]byte, j *job.Job, model artifact.ModelDes
 		return err
 	}
 	return inference.AddFiles(files, fit, j, model, t)
-}
-
-// Measure returns the overdispersion of a saved model, if it has any.
-func (Hooks) Measure(m *artifact.Model) (measured []float64, text []byte, err error) {
-	table, err := inference.Read(m)
-	if err != nil || table.Overdispersion == 0 {
-		return nil, nil, err
-	}
-	return []float64{table.Overdispersion}, nil, nil
-}
-
-// Warnings warns of overdispersion.
-func (Hooks) Warnings(r *selfcheck.Result) []param.Warning {
-	if len(r.Measured) == 0 {
-		return nil
-	}
-	return []param.Warning{param.Warningf("overdispersion",
-		"the counts are overdispersed: their variance is %.3g times that of a Poisson model, so standard errors and p-values are too small: use parley model summary --robust",
-		r.Measured[0])}
 }

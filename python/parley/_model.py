@@ -512,14 +512,17 @@ class Model:
             raise InputError("the query has no terms in the model's vocabulary: use other words")
         rows.write(path)
 
-    def summary(self, *, robust: bool = False, confidence: float = 0.95) -> Any:
+    def summary(self, *, robust: bool | None = None, confidence: float = 0.95) -> Any:
         """Return the coefficients of a model trained with `model.inference`, as `parley model summary` does.
 
         The result is a pandas data frame, indexed by name. Its `attrs` have the deviance and the other statistics.
+        By default, the standard errors are robust only for overdispersed counts.
         """
         import pandas as pd  # Only this method needs it.
 
-        flags = ("--json", f"--robust={bool(robust)}", f"--confidence={float(confidence)!r}")
+        flags = ["--json", f"--confidence={float(confidence)!r}"]
+        if robust is not None:
+            flags.append(f"--robust={bool(robust)}")
         with self._on_disk() as scratch:
             summary = json.loads(_command.run("model", "summary", *flags, scratch, scratch=scratch))
         frame = pd.DataFrame(summary.pop("coefficients")).set_index("name")

@@ -102,7 +102,7 @@ class Supervised(Estimator):
             scores["error"] = 1 - scores["accuracy"]
         return {"valid_0": scores} if scores else {}
 
-    def summary(self, *, robust: bool = False, confidence: float = 0.95) -> Any:
+    def summary(self, *, robust: bool | None = None, confidence: float = 0.95) -> Any:
         """Return the coefficient table of a fit with `inference=True`. See `Model.summary`."""
         return self.model_.summary(robust=robust, confidence=confidence)
 

@@ -61,11 +61,11 @@ func TestOverdispersion(t *testing.T) {
 	t.Parallel()
 	p := glmPlace(t)
 	p.ok("train", "glm.yaml", "model.kind=poisson", "model.inference=true")
-	r := p.report("out")
-	if len(r.Warnings) != 1 || !strings.Contains(r.Warnings[0].Message, "5.61 times") || len(r.Topics) > 0 {
-		t.Errorf("warnings %v, topics %v", r.Warnings, r.Topics)
-	}
-	if text := p.ok("model", "summary", "out"); !strings.Contains(text, "overdispersion") {
+	text := p.ok("model", "summary", "out")
+	if !strings.Contains(text, "5.61 times") || text != p.ok("model", "summary", "out", "--robust") {
 		t.Error(text)
+	}
+	if plain := p.ok("model", "summary", "out", "--robust=false"); strings.Contains(plain, "robust std error") {
+		t.Error(plain)
 	}
 }

@@ -86,8 +86,6 @@ def check_warnings(job):
     )
     if job.notes.get("gain", 1) < 0.5 or job.notes.get("off", 0) > 0.015:
         fair.add("mean_prediction")
-    if job.has("weights"):  # inference takes them for precisions, which these are not
-        fair.add("overdispersion")
     if job.has("warm"):  # the earlier trees may leave nothing to learn
         fair.update({"no_trees", "repeated_rows"})
     for w in job.report["warnings"]:
