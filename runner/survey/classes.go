@@ -15,7 +15,7 @@ import (
 type labelValues struct {
 	rows    map[string]int64
 	numbers map[string]string // the canonical spelling of each value of a numeric column
-	strays  bool              // further values of that column are no numbers, and make bad rows
+	strays  bool              // further values make bad rows, such as those of that column that are no numbers
 }
 
 // labelValues returns nil if a column cannot have classes, or if its values are not all known.
@@ -51,13 +51,14 @@ func (s *Survey) asLabel(c *Column) *Column {
 	}
 	classOf := v.numbers
 	if !c.isNumeric() {
+		s.dropMissingLabels(c)
 		answer := s.caseQuestion(c).Answer()
 		classOf = coltype.MergeClasses(v.rows, answer.Apart)
 		c.keepsCase = len(answer.Apart) > 0 && answer.Doubts == nil
 	}
 	rows := map[string]int64{}
-	for text, class := range classOf {
-		rows[class] += v.rows[text]
+	for text, n := range v.rows {
+		rows[cmp.Or(classOf[text], text)] += n
 	}
 	if c.values = nil; len(rows) < 2 || len(rows) == len(v.rows) && !v.strays {
 		return c
@@ -79,6 +80,32 @@ func (s *Survey) asLabel(c *Column) *Column {
 	}
 	c.sample.distinct = distinctValues(c.sample.cells)
 	return c
+}
+
+// dropMissingLabels counts the labels as missing that the draft lists in data.missing for other columns, such as N/A.
+// A frequent one may be a class. It stays, so that training refuses its rows instead of leaving them out.
+func (s *Survey) dropMissingLabels(label *Column) {
+	if s.given != nil && s.given.Data.Missing != nil {
+		return
+	}
+	for i := range s.Columns {
+		for _, text := range s.Columns[i].MissingTexts {
+			rows := label.values.rows[text]
+			s.grow(&rows)
+			if rows == 0 || rows > label.Values/20 {
+				continue
+			}
+			delete(label.values.rows, text)
+			label.values.strays = true
+			label.Values -= rows
+			label.Missing += rows
+			for row, cell := range label.sample.cells {
+				if cell == text {
+					label.sample.cells[row] = ""
+				}
+			}
+		}
+	}
 }
 
 // caseQuestion asks about the case of a label's values as training will, but with the sampled rows.

@@ -139,6 +139,35 @@ func repeat(n int, format string) (rows []string) {
 	return rows
 }
 
+func TestMissingMarkerAmongLabels(t *testing.T) {
+	for every, want := range map[int]string{50: "max_bad_rows: 4}", 4: "kind: softmax"} {
+		rows := "x,z,label\n"
+		for i := range 200 {
+			z, label := fmt.Sprint(float64(i*7%31)/4), []string{"cat", "dog"}[i%2]
+			if i%40 == 0 {
+				z = "N/A"
+			}
+			if i%every == 3 {
+				label = "N/A"
+			}
+			rows += fmt.Sprintf("%d.5,%s,%s\n", i%17, z, label)
+		}
+		text, err := take(t, "csv", rows).Draft()
+		if got := string(text); err != nil || !strings.Contains(got, want) || strings.Contains(got, "kind: logistic") != (every == 50) {
+			t.Errorf("every %d: error %v, draft\n%s", every, err, got)
+		}
+	}
+}
+
+func TestOnlyStrayRowsAreSkipped(t *testing.T) {
+	for malformed, want := range map[int]bool{10: true, 11: false} {
+		s := take(t, "csv", "x,y\n"+strings.Repeat("1.5,0\n2.5,1\n", 500)+strings.Repeat("1,234.5,1\n", malformed))
+		if s.hasFewBadRows() != want {
+			t.Errorf("%d of %d rows count as strays: %v", s.BadRows, s.Rows, !want)
+		}
+	}
+}
+
 func TestNothingToTrainOn(t *testing.T) {
 	for _, c := range []struct{ name, format, text, want string }{
 		{"all bad", "csv", "a,b\n1\n2\n", "all 2 rows are bad"},

@@ -227,12 +227,16 @@ func (d *jobDraft) namedLoss() string {
 	return "squared"
 }
 
-// checkBadRows rejects data with so many bad rows that they are more likely misread than dirty.
+// hasFewBadRows reports whether the malformed rows can be strays. More of them have a common cause, such as an unquoted
+// 1,234, so that the other rows are no fair sample.
+func (s *Survey) hasFewBadRows() bool { return s.BadRows <= max(1, min(s.Rows/20, 10+s.Rows/5000)) }
+
+// checkBadRows rejects data with more than a few malformed rows.
 func (d *jobDraft) checkBadRows() error {
 	s := d.survey
-	if !d.direct || d.given.Data.Quality != nil || s.BadRows <= max(1, s.Rows/20) {
+	if !d.direct || d.given.Data.Quality != nil || s.hasFewBadRows() {
 		return nil
 	}
 	return param.Errorf(param.Invalid, "%d of %d rows are bad (%s): correct them, or skip them with data.quality.max_bad_rows=%d",
-		s.BadRows, s.Rows, s.firstReason(), d.badRows())
+		s.BadRows, s.Rows, s.firstReason(), d.allowedBadRows())
 }
