@@ -70,7 +70,9 @@ func (sc *Scanner) assemble(ctx context.Context, splits []plan.Split, all *unitS
 		m.MoreLabels = labels.More
 		m.Least = labels.Least
 	}
-	m.Warnings = repeatWarnings(m, scans)
+	if m.Warnings, err = checkRepeats(m, scans); err != nil {
+		return nil, err
+	}
 	return sc.completeManifest(ctx, m)
 }
 
@@ -198,13 +200,13 @@ func (l *Listing) checkFiltered(m *plan.Manifest, scans []rowindex.Scan) error {
 	return l.source.checkRows(m)
 }
 
-// repeatWarnings returns the warnings about headers within the files of a manifest, given the scans of its splits.
+// checkRepeats returns the warning about headers within the files of a manifest, given the scans of its splits. One with
+// another order is an error however many bad rows are allowed, since the rows below it would be misread.
 // Repeats has the lines of a split that equal the csv header, or have its names in another order. They count from 1
 // within the split, and 0 means that there is none.
-func repeatWarnings(m *plan.Manifest, scans []rowindex.Scan) (all []param.Warning) {
+func checkRepeats(m *plan.Manifest, scans []rowindex.Scan) (all []param.Warning, err error) {
 	var count int64
-	var first string     // the place of the first repeated header
-	var reordered string // that of the first header with another order
+	var first string // the place of the first repeated header
 	for i, scan := range scans {
 		split := m.Splits[i]
 		r := scan.Repeats
@@ -214,8 +216,8 @@ func repeatWarnings(m *plan.Manifest, scans []rowindex.Scan) (all []param.Warnin
 		if first == "" && r.First > 0 {
 			first = place(r.First)
 		}
-		if reordered == "" && r.Reordered > 0 {
-			reordered = place(r.Reordered)
+		if r.Reordered > 0 {
+			return nil, param.Errorf(param.Invalid, "%s: %s", place(r.Reordered), csv.WhyReordered)
 		}
 		count += r.Count
 	}
@@ -224,8 +226,5 @@ func repeatWarnings(m *plan.Manifest, scans []rowindex.Scan) (all []param.Warnin
 			"joined, are not rows and are skipped: %d, the first at %s: remove them if you match results to lines by "+
 			"position", count, first))
 	}
-	if reordered != "" {
-		all = append(all, param.Warningf(ReorderedHeaderWarning, "%s: %s", reordered, csv.WhyReordered))
-	}
-	return all
+	return all, nil
 }

@@ -11,7 +11,7 @@ import (
 
 func TestSkippedDirectoriesAreReported(t *testing.T) {
 	dir, rows := t.TempDir(), &fstest.MapFile{Data: []byte("1 1:1\n")}
-	if err := os.CopyFS(dir, fstest.MapFS{"a.svm": rows, "2026/07/b.svm": rows, "empty/_SUCCESS": rows}); err != nil {
+	if err := os.CopyFS(dir, fstest.MapFS{"a.svm": rows, "2026/07/b.md": rows, "empty/_SUCCESS": rows}); err != nil {
 		t.Fatal(err)
 	}
 	d, err := Start(t.Context(), Source{Path: job.Location(dir)}, Options{})

@@ -207,6 +207,9 @@ func (sc *Scanner) readSchema(ctx context.Context, headers []*fileheader.Header,
 	if err := s.checkSelected(); err != nil {
 		return nil, err
 	}
+	if err := s.checkInputs(); err != nil {
+		return nil, err
+	}
 	// A vocabulary file names the columns of sparse rows. unpacked.Columns is the width that the data files declare, or
 	// 0. The vocabulary may have more words than that, or an order that is only a guess; warnings report both.
 	if sc.source.Vocab != "" {

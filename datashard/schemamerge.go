@@ -52,6 +52,40 @@ func (l *fileLayout) cell(column int) int {
 	return column
 }
 
+// checkInputs refuses to predict for a file that lacks an input of the model which other files have, as for that file
+// alone. In a Delta or Iceberg table, such a column is null by definition.
+func (s *Schema) checkInputs() error {
+	if !s.source.Unlabeled || s.listing.lake != nil || s.format.Name == "jsonl" {
+		return nil
+	}
+	for _, l := range s.distinct {
+		lacking := s.lacking(l)
+		if len(lacking) == 0 || s.policy.Transform() == nil {
+			continue
+		}
+		for _, in := range s.policy.Transform().Inputs() {
+			if slices.Contains(lacking, in.Name) {
+				return param.Errorf(param.Invalid, "%s: has no column %s, which the model needs and other files have: "+
+					"if it was renamed, restore its name, and otherwise add it, even empty", l.path, table.Quote(in.Name))
+			}
+		}
+	}
+	return nil
+}
+
+// lacking returns the columns of the dataset that some files lack, apart from those that are ignored.
+func (s *Schema) lacking(l *fileLayout) (names []string) {
+	// order has the position of each of the dataset's columns in the file's rows. It is nil if the file has them
+	// all in order.
+	for k, cell := range l.order {
+		if cell == absent && !s.policy.Ignores(s.names[k]) {
+			names = append(names, s.names[k])
+		}
+	}
+	// A column that the file has (l.columns), but that is not read from it, does not count as lacking.
+	return columnuse.Without(names, l.columns())
+}
+
 // newSchema merges the headers of all files. Scanner.readSchema completes the result. spellings are the names of
 // columns in related data, such as the training data, which replace names that differ only in case.
 func newSchema(listing *Listing, headers []*fileheader.Header, spellings []string) (*Schema, error) {

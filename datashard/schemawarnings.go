@@ -28,8 +28,6 @@ const (
 	HeaderWarning = "columns_by_position"
 	// RepeatedHeaderWarning says that lines which repeat the header are not rows.
 	RepeatedHeaderWarning = "repeated_header"
-	// ReorderedHeaderWarning says that the columns change their order within a file.
-	ReorderedHeaderWarning = "reordered_header"
 )
 
 // LongerVocabularyWarning is the code of the warning that a vocabulary has more words than the documents declare.
@@ -124,16 +122,7 @@ func (s *Schema) documentWarnings() []param.Warning {
 func (s *Schema) absentColumnWarnings() (all []param.Warning) {
 	var told []string // the columns that have a warning already
 	for _, l := range s.distinct {
-		var names []string
-		// order has the position of each of the dataset's columns in the file's rows. It is nil if the file has them
-		// all in order.
-		for k, cell := range l.order {
-			if cell == absent && !s.policy.Ignores(s.names[k]) {
-				names = append(names, s.names[k])
-			}
-		}
-		// A column that the file has (l.columns), but that is not read from it, does not count as lacking.
-		names = columnuse.Without(columnuse.Without(names, l.columns()), told)
+		names := columnuse.Without(s.lacking(l), told)
 		if len(names) > 0 && !s.source.Spec.Stream {
 			told = append(told, names...)
 			all = append(all, param.Warningf("missing_columns", "%s: lacks columns that other files have, so its "+

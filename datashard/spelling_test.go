@@ -164,7 +164,24 @@ func TestRepeatedHeaders(t *testing.T) {
 	if m := scan(part+part, "", 8); m.Rows != 6001 {
 		t.Errorf("%d rows under the rules 8", m.Rows)
 	}
-	if m := scan(part+"age,size,rent\n1,2,3\n", "", job.Rules); !slices.Contains(warningCodes(m), ReorderedHeaderWarning) {
-		t.Errorf("another order: %v", m.Warnings)
+	reordered := Source{Path: job.Location(write(t, "a.csv", part+"age,size,rent\n1,2,3\n")), Spec: flatsSpec()}
+	reordered.Spec.Quality = &job.Quality{MaxBadRows: 10}
+	if got := outcome(t, reordered); !strings.Contains(got, "a.csv:3002: the line is a header with the columns in another order") {
+		t.Errorf("another order: %s", got)
+	}
+}
+
+func TestFileThatLacksAnInput(t *testing.T) {
+	_, m := trainedOn(t, "a.csv", "size,age,rent\n10,1,100\n20,2,200\n30,5,300\n", flatsSpec())
+	for second, want := range map[string]string{
+		"sqm,age,note\n70,8,b\n": `b.csv: has no column "size", which the model needs`,
+		"age,note\n8,b\n":        `b.csv: has no column "size", which the model needs`,
+		"Size,age\n70,8\n":       "[50 3 70 8]",
+	} {
+		path := write(t, "a.csv", "size,age,note\n50,3,a\n", "b.csv", second)
+		source := Source{Path: job.Location(path), Unlabeled: true, Fitted: &FittedInput{Transform: m.Transform, Columns: m.Columns}}
+		if got := outcome(t, source); !strings.Contains(got, want) {
+			t.Errorf("%q: got %s, want %s", second, got, want)
+		}
 	}
 }

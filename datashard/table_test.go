@@ -178,7 +178,7 @@ func TestFitAnywhere(t *testing.T) {
 func TestFoldersAreColumns(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"year=2001/month=1/a.csv": "y,x\n1,2\n0,3\n", "year=2001/month=2/a.csv": "y,x\n1,2\n", "year=2002/month=a%20b/x.csv": "y,x\n0,1\n", "other/b.csv": "junk",
+		"year=2001/month=1/a.csv": "y,x\n1,2\n0,3\n", "year=2001/month=2/a.csv": "y,x\n1,2\n", "year=2002/month=a%20b/x.csv": "y,x\n0,1\n", "other/b.txt": "junk",
 	} {
 		path := filepath.Join(dir, name)
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {

@@ -88,7 +88,7 @@ func (r *resolver) resolve(ctx context.Context, path string) ([]File, error) {
 		return nil, param.Errorf(param.Invalid, "no data path given")
 	}
 	if u := access.Uploaded(path); u != nil {
-		return SameKeys(uploadLocations(u))
+		return listed(uploadLocations(u))
 	}
 	if objectstore.IsURL(path) {
 		return r.objects(ctx, path)
@@ -122,7 +122,7 @@ func (r *resolver) objects(ctx context.Context, url string) ([]File, error) {
 	}
 	root, _, _ := strings.Cut(url, "*")
 	all := buffer.Map(found, func(o objectstore.Object) File { return OfObject(o, root) })
-	return SameKeys(all)
+	return listed(all)
 }
 
 // inDirectory returns the data files of a directory and of its partition directories.
@@ -138,6 +138,10 @@ func (r *resolver) inDirectory(path string) ([]File, error) {
 	if len(names) == 0 {
 		return nil, param.Errorf(param.Invalid, "%s: the directory holds no data files (hidden files and "+
 			"subdirectories that are not named key=value are ignored): add data files, or give a file or a glob", path)
+	}
+	if unread := datafile.FirstLike(others, names); unread != "" {
+		return nil, param.Errorf(param.Invalid, "%s: has more data in a subdirectory that is not named key=value, such "+
+			"as %s: give a glob of the files to read, or move them into one directory", path, unread)
 	}
 	return locationsOf(path, names)
 }
@@ -190,7 +194,24 @@ func locationsOf(root string, names []string) ([]File, error) {
 		}
 		all = append(all, p)
 	}
+	return listed(all)
+}
+
+// listed checks the files that a path stands for, and returns those that may have rows.
+func listed(all []File) ([]File, error) {
+	for _, f := range all {
+		if f.Empty && len(all) > 1 && hasFrame(f.Path) { // the reader explains a single one
+			return nil, param.Errorf(param.Invalid, "%s: has 0 bytes, so its writer has failed or is not done: "+
+				"write it again, or delete it", f.Path)
+		}
+	}
 	return SameKeys(all)
+}
+
+// hasFrame reports whether a file's name is that of a format which takes some bytes even without rows.
+func hasFrame(name string) bool {
+	return slices.Contains([]string{"parquet", "arrow"}, job.FormatOf(name)) ||
+		slices.Contains([]string{".gz", ".zst", ".bz2"}, filepath.Ext(name))
 }
 
 // withRows drops empty files, which some writers leave. If all are empty they stay, so that an error can name one.

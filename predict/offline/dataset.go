@@ -1,7 +1,6 @@
 package offline
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -59,24 +58,13 @@ func (r Reader) Open(ctx context.Context, m *artifact.Model, in Input) (*Dataset
 	d.release = func() { _ = scanner.Close() } // the files were only read
 	d.set, err = scanner.Describe(ctx)
 	if err == nil {
-		err = cmp.Or(d.checkOrder(), d.prepare())
+		err = d.prepare()
 	}
 	if err != nil {
 		d.Close()
 		return nil, err
 	}
 	return d, nil
-}
-
-// checkOrder returns an error if the columns change their order within a file. However many bad rows are allowed, the
-// rows below that line would get wrong predictions.
-func (d *Dataset) checkOrder() error {
-	for _, w := range d.set.Manifest().Warnings {
-		if w.Code == datashard.ReorderedHeaderWarning {
-			return param.Errorf(param.Invalid, "%s", w.Message)
-		}
-	}
-	return nil
 }
 
 // prepare checks the rows against the model, once the dataset has its manifest.

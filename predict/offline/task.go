@@ -1,7 +1,6 @@
 package offline
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -73,5 +72,5 @@ func TaskInput(m *artifact.Model, t job.TaskModel, from job.Source) (in Input, s
 // Adopt returns the Dataset of a source from TaskInput, which the trainers have scanned together.
 func Adopt(m *artifact.Model, in Input, set *datashard.Loader) (*Dataset, error) {
 	d := &Dataset{Model: m, input: in, set: set}
-	return d, cmp.Or(d.checkOrder(), d.prepare())
+	return d, d.prepare()
 }

@@ -1,6 +1,7 @@
 package datafile
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
@@ -62,20 +63,64 @@ func isOutput(dir string) bool {
 	return has("model") && has("report.json") || has("checkpoints") && has("events.jsonl")
 }
 
-// WithFiles returns those of some directories that have data files, at any depth.
+// WithFiles returns those of some directories that have data files, at any depth, or that cannot be read.
 func WithFiles(dirs []string) []string {
-	return slices.DeleteFunc(slices.Clone(dirs), func(dir string) bool { return !hasFiles(dir, 8) })
+	return slices.DeleteFunc(slices.Clone(dirs), func(dir string) bool {
+		name, err := firstFile(dir, maxDepth, func(string) bool { return true })
+		return name == "" && err == nil
+	})
 }
 
-// hasFiles reports whether there are data files in or below a directory. It assumes so if the directory is unreadable
-// or nested deeper than depth, which ends the search in a cycle of links.
-func hasFiles(dir string, depth int) bool {
+// FirstLike returns the first data file in or below some directories that has the extension of one of files, or "".
+// Compression does not count.
+func FirstLike(dirs, files []string) string {
+	if len(dirs) == 0 {
+		return ""
+	}
+	extensions := map[string]bool{}
+	for _, name := range files {
+		extensions[extension(name)] = true
+	}
+	for _, dir := range dirs {
+		// WithFiles has a directory that cannot be read.
+		if name, _ := firstFile(dir, maxDepth, func(name string) bool { return extensions[extension(name)] }); name != "" {
+			return name
+		}
+	}
+	return ""
+}
+
+func extension(name string) string {
+	name = strings.ToLower(name)
+	if last := filepath.Ext(name); slices.ContainsFunc(types, func(t Type) bool { return t.Suffix == last }) {
+		name = strings.TrimSuffix(name, last)
+	}
+	return filepath.Ext(name)
+}
+
+// maxDepth ends a search in a cycle of links.
+const maxDepth = 8
+
+// firstFile returns the first wanted data file in or below a directory, or "". It skips the outputs of jobs.
+func firstFile(dir string, depth int, wanted func(name string) bool) (string, error) {
 	if isOutput(dir) {
-		return false
+		return "", nil
+	}
+	if depth == 0 {
+		return "", errors.New("the directories are nested too deeply")
 	}
 	files, others, err := list(dir, true)
-	return err != nil || len(files) > 0 || depth == 0 ||
-		slices.ContainsFunc(others, func(dir string) bool { return hasFiles(dir, depth-1) })
+	if i := slices.IndexFunc(files, wanted); i >= 0 {
+		return files[i], nil
+	}
+	for _, other := range others {
+		name, errBelow := firstFile(other, depth-1, wanted)
+		if name != "" {
+			return name, nil
+		}
+		err = cmp.Or(err, errBelow)
+	}
+	return "", err
 }
 
 // SkippedWarning returns a warning if there are subdirectories that are not read.
