@@ -70,6 +70,9 @@ func (sc *Scanner) assemble(ctx context.Context, splits []plan.Split, all *unitS
 		m.MoreLabels = labels.More
 		m.Least = labels.Least
 	}
+	if err := sc.source.checkGaps(m, scans); err != nil {
+		return nil, err
+	}
 	if m.Warnings, err = checkRepeats(m, scans); err != nil {
 		return nil, err
 	}
@@ -198,6 +201,27 @@ func (l *Listing) checkFiltered(m *plan.Manifest, scans []rowindex.Scan) error {
 		}
 	}
 	return l.source.checkRows(m)
+}
+
+// checkGaps refuses to predict for a file that has a line of only separators before a row, if the predictions can only
+// be matched to the rows by their position. If that line is a row of missing values, all later ones would shift.
+func (s *Source) checkGaps(m *plan.Manifest, scans []rowindex.Scan) error {
+	if s.Fitted == nil || !s.Unlabeled || s.Evaluation || len(s.Keep) > 0 || s.Where != "" {
+		return nil
+	}
+	var gaps csv.Gaps
+	for i, scan := range scans {
+		split := m.Splits[i]
+		if split.Part == 0 {
+			gaps = csv.Gaps{}
+		}
+		if gaps.Add(scan.Gaps, scan.Rows, scan.Header.Lines+split.Line); gaps.Followed {
+			return param.Errorf(param.Invalid, "%s:%d: the line has only separators, so it is no row, and the later "+
+				"predictions would be out of line: delete it, write its missing values as NA, or add an id column and "+
+				"--keep that", m.Files[split.File].Path, gaps.First)
+		}
+	}
+	return nil
 }
 
 // checkRepeats returns the warning about headers within the files of a manifest, given the scans of its splits. One with

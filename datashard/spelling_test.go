@@ -171,6 +171,27 @@ func TestRepeatedHeaders(t *testing.T) {
 	}
 }
 
+// TestGapBeforeARow moves a line of separators over the boundaries of chunks and splits.
+func TestGapBeforeARow(t *testing.T) {
+	_, m := trainedOn(t, "a.csv", "size,age,rent\n10,1,100\n20,2,200\n30,5,300\n", flatsSpec())
+	const rows = 300
+	for before := range rows + 1 {
+		text := "size,age\n" + strings.Repeat("50,3\n", before) + strings.Repeat(",\n", 1+before%3*200) + strings.Repeat("70,8\n", rows-before)
+		source := Source{Path: job.Location(write(t, "a.csv", text)), Unlabeled: true, Fitted: &FittedInput{Transform: m.Transform, Columns: m.Columns}}
+		d, err := Start(t.Context(), source, Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		d.listing.sizes.Split, d.listing.sizes.Chunk = 300, 70
+		_, err = d.Scan(t.Context())
+		d.Close()
+		want := fmt.Sprintf("a.csv:%d: the line has only separators", before+2)
+		if before == rows && err != nil || before < rows && !strings.Contains(fmt.Sprint(err), want) {
+			t.Fatalf("after %d rows: %v", before, err)
+		}
+	}
+}
+
 func TestFileThatLacksAnInput(t *testing.T) {
 	_, m := trainedOn(t, "a.csv", "size,age,rent\n10,1,100\n20,2,200\n30,5,300\n", flatsSpec())
 	for second, want := range map[string]string{

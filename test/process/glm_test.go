@@ -90,7 +90,7 @@ func TestLinesOfSeparators(t *testing.T) {
 	t.Parallel()
 	p := glmPlace(t)
 	p.ok("train", "glm.yaml")
-	for rows, want := range map[string]string{"a,1\n,\nb,2\n": "1, the first at new.csv:3", ",\r\na,1\r\n\r\nb,2\r\n,\r\n": "2, the first at new.csv:2", "a,1\n\nb,2\n": ""} {
+	for rows, want := range map[string]string{"a,1\r\n\r\nb,2\r\n,\r\n,\r\n": "2, the first at new.csv:5", "a,1\n\nb,2\n": ""} {
 		p.write("new.csv", "group,other\n"+rows)
 		o := p.run("predict", "out", "new.csv")
 		if o.code != exitDone || strings.Count(o.stdout, "\n") != 2 || strings.Contains(o.stderr, "only separators") != (want != "") ||
@@ -98,6 +98,9 @@ func TestLinesOfSeparators(t *testing.T) {
 			t.Errorf("%q: exit code %d, %q, want %q in %q", rows, o.code, o.stdout, want, o.stderr)
 		}
 	}
+	p.write("new.csv", "group,other\na,1\n,\nb,2\n")
+	p.refused(exitUsage, "new.csv:3: the line has only separators", "predict", "out", "new.csv")
+	p.ok("predict", "out", "new.csv", "--keep", "group")
 }
 
 func TestGLMErrors(t *testing.T) {

@@ -20,8 +20,9 @@ type Parser struct {
 	// Header is Layout.Header. The lines that repeat it are no rows, or bad rows if RejectsRepeats is set.
 	Header         *HeaderPattern
 	RejectsRepeats bool
-	// Repeats is what the last call of Rows has found.
+	// Repeats and Gaps are what the last call of Rows has found.
 	Repeats Repeats
+	Gaps    Gaps
 
 	// block buffers the end positions of the cells of unquoted records, column by column, until flush moves them to the
 	// batch. Filling one column for many records is twice as fast as filling one row for many columns, which are far
