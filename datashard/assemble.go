@@ -217,8 +217,8 @@ func (s *Source) checkGaps(m *plan.Manifest, scans []rowindex.Scan) error {
 		}
 		if gaps.Add(scan.Gaps, scan.Rows, scan.Header.Lines+split.Line); gaps.Followed {
 			return param.Errorf(param.Invalid, "%s:%d: the line has only separators, so it is no row, and the later "+
-				"predictions would be out of line: delete it, write its missing values as NA, or add an id column and "+
-				"--keep that", m.Files[split.File].Path, gaps.First)
+				"predictions would be out of line: delete it, or if it is a row of missing values, add a column such as "+
+				"an id", m.Files[split.File].Path, gaps.First)
 		}
 	}
 	return nil

@@ -60,7 +60,8 @@ func jobResumeCommand() *cobra.Command {
 		Short: "Resume a failed or stopped job on its cluster",
 		Long: `Resume resubmits a job of a cluster and follows it, as parley train does. The job gets a new ID and
 continues from its last complete checkpoint, or from the start if it has none. This is the same as
-parley resume ID --cluster, except that the job's own code needs no --allow-exec.
+parley resume ID --cluster, except that it takes no keys, and that the job's own code needs no
+--allow-exec.
 
 Exit codes: 0 success; 1 the job failed; 2 usage error, or the job is unknown, still running or
 already complete; 3 cluster unreachable; 130 interrupted, after writing a checkpoint.`,

@@ -141,9 +141,19 @@ func (r *resolver) inDirectory(path string) ([]File, error) {
 	}
 	if unread := datafile.FirstLike(others, names); unread != "" {
 		return nil, param.Errorf(param.Invalid, "%s: has more data in a subdirectory that is not named key=value, such "+
-			"as %s: give a glob of the files to read, or move them into one directory", path, unread)
+			"as %s: give a glob of the files to read, such as %s, or move them into one directory",
+			path, unread, globLike(path, names[0]))
 	}
 	return locationsOf(path, names)
+}
+
+// globLike returns the glob of the files below dir that have the partition keys and the extension of one of them.
+func globLike(dir, name string) string {
+	keys, _ := hiveKeys(strings.TrimPrefix(name, dir))
+	for _, key := range keys {
+		dir = filepath.Join(dir, key+"=*")
+	}
+	return filepath.Join(dir, "*"+filepath.Ext(name))
 }
 
 // matches returns the files that match a glob. Sidecars such as _SUCCESS match only a pattern with their first

@@ -21,7 +21,7 @@ func TestFindLosesNoRows(t *testing.T) {
 		{"a.csv 0.csv", "", false},
 		{"a.parquet 000000_0 _SUCCESS", "", false},
 		{"a.csv 2026/03/b.CSV.gz", "b.CSV.gz: give a glob", false},
-		{"dt=1/a.csv old/b.csv", "b.csv: give a glob", false},
+		{"dt=1/a.csv old/b.csv", "/dt=*/*.csv, or move", false},
 		{"a.csv notes/b.md", "", true},
 		{"a.csv out/folds.csv out/report.json out/model/model.json", "", false},
 	} {

@@ -158,7 +158,7 @@ func (d *Dataset) Warnings(n Notes) []string {
 	}
 	if n.Skipped > 0 {
 		lines = append(lines, fmt.Sprintf("lines with only separators are not rows and have no line in the output: %d, the first at %s: "+
-			"if they are rows of missing values, add an id column, or write missing values as NA", n.Skipped, n.FirstSkipped))
+			"if they are rows of missing values, add an id column", n.Skipped, n.FirstSkipped))
 	}
 	if names := d.emptyInputs(n); names != nil {
 		lines = append(lines, fmt.Sprintf("these columns are empty in every row, unlike in the training data, so the "+

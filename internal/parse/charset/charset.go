@@ -38,9 +38,9 @@ func lookup(name string) encoding.Encoding {
 	if name == "" || name == Mixed {
 		return unicode.UTF8
 	}
-	e, err := ianaindex.IANA.Encoding(name)
-	if e == nil && err == nil {
-		// The name is registered. For some, such as Windows-31J and GB2312, x/text has a table only by its web name.
+	e, _ := ianaindex.IANA.Encoding(name)
+	if e == nil {
+		// The web has more names, such as cp1252. For some, such as Windows-31J and GB2312, x/text has a table only there.
 		e, _ = htmlindex.Get(name)
 	}
 	if e == encoding.Replacement {

@@ -64,7 +64,7 @@ func TestNames(t *testing.T) {
 			t.Errorf("%s is accepted", name)
 		}
 	}
-	for name, want := range map[string]bool{"": true, "latin1": true, "utf-16le": true, "UTF-8": false, Mixed: false} {
+	for name, want := range map[string]bool{"": true, "latin1": true, "cp1252": true, "utf8": false, "utf-16le": true, "UTF-8": false, Mixed: false} {
 		if err := Validate(name); err != nil || IsChecked(name) != want {
 			t.Errorf("%q: checked: %t, %v", name, !want, err)
 		}
