@@ -140,6 +140,7 @@ type InvalidError struct {
 	Encoding string // as from Of
 }
 
+// Error implements error.
 func (e *InvalidError) Error() string {
 	message := fmt.Sprintf("%s:%d: is not valid %s: %s", e.Path, e.Line, cmp.Or(e.Encoding, "UTF-8"), Advice)
 	if e.Encoding == "" {
