@@ -40,7 +40,7 @@ func TestRefused(t *testing.T) {
 		want  string
 	}{
 		{"homes", Fields{"size": []int{1}, "city": nil}, `field "size" is a []int`},
-		{"homes", Fields{"size": math.Inf(1), "city": nil}, `size "+Inf" is not a number`},
+		{"homes", Fields{"size": math.Inf(1), "city": nil}, `size "+Inf" is not finite`},
 		{"homes", Dense{1}, "size, city"},
 		{"homes", Sparse{}, `"size"`},
 		{"homes", nil, "nil"},
