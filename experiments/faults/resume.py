@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures how long a killed job takes to train again, and what its checkpoints cost. README.md describes the method."""
+"""Measures how long a killed job takes to train again, and what its checkpoints cost. See README.md."""
 
 import argparse
 import json

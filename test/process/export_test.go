@@ -216,5 +216,6 @@ func TestLightGBMRefusesMissingCodes(t *testing.T) {
 	p.write("codes.csv", "x,y\n"+strings.Repeat("-999,1\n1.5,0\n2.5,0\n3.5,1\n", 50))
 	p.write("codes.yaml", `{data: {train: codes.csv, label: y, missing: ["-999"]}, model: {kind: gbdt, trees: 2}, output: out}`)
 	p.ok("train", "codes.yaml")
-	p.refused(exitUsage, "the numbers [-999] of data.missing", "model", "export", "out", "--to", "lightgbm", "--out", "model.txt")
+	p.refused(exitUsage, "LightGBM would take the numbers [-999] of data.missing for values: train on data that has empty "+
+		"cells in their place, or export to onnx or sql", "model", "export", "out", "--to", "lightgbm", "--out", "model.txt")
 }

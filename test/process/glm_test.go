@@ -99,7 +99,8 @@ func TestLinesOfSeparators(t *testing.T) {
 		}
 	}
 	p.write("new.csv", "group,other\na,1\n,\nb,2\n")
-	p.refused(exitUsage, "new.csv:3: the line has only separators", "predict", "out", "new.csv")
+	p.refused(exitUsage, "new.csv:3: the line has only separators, so it is no row, and the later predictions would be out of "+
+		"line: delete it, or if it is a row of missing values, add a column such as an id", "predict", "out", "new.csv")
 	p.ok("predict", "out", "new.csv", "--keep", "group")
 }
 

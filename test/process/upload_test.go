@@ -16,7 +16,7 @@ func TestUploads(t *testing.T) {
 		p.write(fmt.Sprintf("k=v/parts/day=%d/rows.csv", i), gzipped(t, p.read("train.csv")))
 		p.write(fmt.Sprintf("docs/%d/%d.txt", i%2, i), strings.Repeat([]string{"red ripe apples ", "ripe green pears "}[i%2], i+2))
 	}
-	p.write("k=v/parts/unread/rows.csv", "x\n")
+	p.write("k=v/parts/unread/notes.txt", "x\n")
 	p.write("docs.yaml", "data: {train: docs, label: folder}\nmodel: {kind: logistic, l2: 0.1}\n")
 	table, _ := filepath.Abs("../../datashard/testdata/lakes/iceberg-positions/data")
 	p.write("lake.yaml", "data: {train: "+table+", label: id}\nmodel: linear\nrun: {epochs: 1, workers: 2}\n")

@@ -88,7 +88,10 @@ def glm(kind: str, label: str, role: str, family: Any, power: float = 0) -> Json
     if kind == "poisson" and label == "claim":
         summary["overdispersion"] = fit.pearson_chi2 / fit.df_resid
     robust = coefficients(model.fit(tol=1e-13, cov_type="HC0"), 0.8, ratios=False)
-    commands = {"model summary out": summary, "model summary out --robust --confidence=0.8": {"coefficients": robust}}
+    commands = {
+        "model summary out --robust=false": summary,
+        "model summary out --robust --confidence=0.8": {"coefficients": robust},
+    }
     if role == "weight":
         groups = table.assign(mean=fit.mu).groupby("city")
         segments = [{"metrics": glm_metrics(kind, power, g[label], g["mean"], g.years)} for _, g in groups]
