@@ -109,7 +109,7 @@ func TestLeaderKilled(t *testing.T) {
 	done := strings.TrimSpace(c.ok("train", "job.yaml", "--detach", "--cluster", c.others[0].Bind))
 	c.ok("wait", done, "--cluster", c.others[0].Bind)
 	job := c.start("train", jobFile(t), "output="+c.path("a9a"), "--cluster", c.others[0].Bind, faultEpochs(), faultBatch())
-	says(t, job, "epoch")
+	awaitEpoch(t, job)
 	first := c.leader()
 	for i := range c.heads { // each keeps the model, so that any of them may be lost
 		model := fmt.Sprintf("%d/jobs/%s/model/model.json", i, done)
@@ -159,7 +159,7 @@ func TestLeaderDrained(t *testing.T) {
 	}
 	c.others = c.heads
 	job := c.start("train", jobFile(t), "output="+c.path("a9a"), "--cluster", c.heads[0].Bind, faultEpochs(), faultBatch())
-	says(t, job, "epoch")
+	awaitEpoch(t, job)
 	first := c.leader()
 	first.signal(t, syscall.SIGTERM)
 	if o := waitFor(t, first.background, patience); o.code != 0 {
@@ -220,7 +220,7 @@ func TestGroupGrowsAndShrinks(t *testing.T) {
 	c.others = []*agentProcess{startNode(t, "--roles", "ps", "--http", "127.0.0.1:0", "--join", first.Bind)}
 	trainer := startNode(t, newThrottle(t).flags("--roles", "trainer", "--join", first.Bind)...)
 	job := c.start("train", jobFile(t), "output="+c.path("a9a"), "--cluster", first.Bind, faultEpochs(), faultBatch())
-	says(t, job, "epoch")
+	awaitEpoch(t, job)
 	trainer.kill(t) // so the job lasts, however fast this machine is
 	id := regexp.MustCompile(`a9a-[0-9a-f]{6}`).FindString(job.errOut.String())
 	stream, err := http.Get("http://" + c.others[0].HTTP + "/v1/jobs/" + id + "/events")

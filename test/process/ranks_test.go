@@ -152,7 +152,7 @@ func TestRanksFail(t *testing.T) {
 
 	ranks = s.startAll(th.flags(slowJob...)...)
 	says(t, ranks[0].background, "resumes from the checkpoint")
-	says(t, ranks[0].background, "epoch ")
+	awaitEpoch(t, ranks[0].background)
 	ranks[1].kill()
 	ranks[2].send(t, syscall.SIGTERM)
 	ranks[2].ends(exitInterrupted, "rank 2 on")

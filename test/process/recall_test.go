@@ -34,7 +34,7 @@ output: out
 `)
 	p.ok("train", "ids.yaml", "output=alone")
 	b := p.start("train", "ids.yaml", "--chaos", "slow=trainer-0:200x")
-	says(t, b, "epoch 1:")
+	awaitEpoch(t, b)
 	b.send(t, syscall.SIGINT)
 	p.interrupted(b)
 	if err := os.CopyFS(p.path("lost"), os.DirFS(p.path("out"))); err != nil {

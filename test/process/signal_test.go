@@ -43,7 +43,7 @@ func TestInterruptEmbedded(t *testing.T) {
 	for _, s := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM} {
 		p := newPlace(t)
 		b := p.start("train", "job.yaml", "run.epochs=1000000")
-		says(t, b, "epoch 1")
+		awaitEpoch(t, b)
 		b.send(t, s)
 		time.Sleep(time.Millisecond) // the gap is the subject: without one the system merges the signals
 		b.send(t, s)                 // timeout sends it to the process and to its group
@@ -55,7 +55,7 @@ func TestInterruptCluster(t *testing.T) {
 	t.Parallel()
 	p, c := newPlace(t), startCluster(t, "coordinator,ps,trainer")
 	b := p.start("train", "job.yaml", "run.epochs=1000000", "--cluster", c.address())
-	says(t, b, "epoch 1")
+	awaitEpoch(t, b)
 	b.send(t, syscall.SIGINT)
 	p.interrupted(b)
 	s := c.poll(t, "that the job is stopped", func(s *parleyv1.JobStatus) bool { return s.GetPhase() == "stopped" })
@@ -92,7 +92,7 @@ func TestSecondInterrupt(t *testing.T) {
 	longTest(t)
 	p, c := newPlace(t), startCluster(t, "coordinator,ps,trainer")
 	b := p.start("train", "job.yaml", "run.epochs=1000000", "--cluster", c.address())
-	says(t, b, "epoch 1")
+	awaitEpoch(t, b)
 	c.nodes[0].signal(t, syscall.SIGSTOP)
 	b.send(t, syscall.SIGINT)
 	says(t, b, "stopping the job ...")
@@ -111,7 +111,7 @@ func TestAgentTerminated(t *testing.T) {
 	longTest(t)
 	p, c := newPlace(t), startCluster(t, "coordinator,ps,trainer", "trainer")
 	b := p.start("train", "job.yaml", "run.epochs=1000000", "--cluster", c.address())
-	says(t, b, "epoch 1")
+	awaitEpoch(t, b)
 	for _, n := range []*agentProcess{c.nodes[1], c.nodes[0]} {
 		n.signal(t, syscall.SIGTERM)
 		o := waitFor(t, n.background, patience)

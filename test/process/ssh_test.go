@@ -207,7 +207,7 @@ func TestSSH(t *testing.T) {
 		start := func(hosts, awaited string) *background {
 			b := h.start(th.flags(append(slowJob, "--resume", "--hosts", hosts)...)...)
 			says(t, b, awaited)
-			says(t, b, "epoch ")
+			awaitEpoch(t, b)
 			return b
 		}
 		b := start("host1,host2", "starts from scratch")
@@ -233,7 +233,7 @@ func TestSSH(t *testing.T) {
 		th := newThrottle(t)
 		h.ok(append(slowJob, "output=alone")...)
 		b := h.start(th.flags(append(slowJob, "--hosts", "host1,host2")...)...)
-		says(t, b, "epoch ")
+		awaitEpoch(t, b)
 		for _, pid := range processes("cmdline", h.dir+"/config") {
 			syscall.Kill(pid, syscall.SIGSTOP)
 		}

@@ -84,7 +84,7 @@ func TestRotateDuringJob(t *testing.T) {
 	old := "@" + p.path("old.token")
 	p.write("old.token", p.read("first/security/admin.token"))
 	job := p.start("train", jobFile(t), "output="+p.path("a9a"), "--cluster", first.Bind, "--token", old, faultEpochs(), faultBatch())
-	says(t, job, "epoch")
+	awaitEpoch(t, job)
 	away.signal(t, syscall.SIGSTOP)
 	rotated := strings.Fields(p.ok("keys", "rotate", "--cluster", first.Bind, "--token", old, "--keep", "1h"))
 	time.Sleep(time.Second) // the length of the absence is the subject

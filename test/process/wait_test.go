@@ -40,6 +40,13 @@ func says(t testing.TB, b *background, what string) {
 	}
 }
 
+// awaitEpoch waits for the line of a finished epoch. On a busy machine, a line of progress may name the first epoch
+// before any round is done.
+func awaitEpoch(t testing.TB, b *background) {
+	t.Helper()
+	says(t, b, "\nepoch ")
+}
+
 func (b *background) hasEnded() bool {
 	select {
 	case <-b.done:
