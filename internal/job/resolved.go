@@ -79,8 +79,8 @@ type ResolvedRun struct {
 
 // The versions of the rules that new jobs have. Package compat names what they change.
 const (
-	Rules     = 9 // Data.Rules, for vw and the formats with columns
-	AutoRules = 1 // AutoSettings.Rules
+	Rules     = 10 // Data.Rules, for vw and the formats with columns
+	AutoRules = 1  // AutoSettings.Rules
 )
 
 // AutoSettings says which settings package choice chooses from the data. Unless Given is set, they include the

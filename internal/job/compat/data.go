@@ -15,6 +15,10 @@ type DataBehavior int
 // Has reports whether the rules have a behavior.
 func (r DataRules) Has(b DataBehavior) bool { return int(r) >= int(b) }
 
+// IsFrozen reports whether the rules are those of a release up to 0.7.0. It is the one switch for all later changes to
+// fitting, which such a job must not get.
+func (r DataRules) IsFrozen() bool { return r <= 9 }
+
 // The behaviors of the data rules. docs/formats/model.md says which release wrote which version.
 const (
 	TypeInference       DataBehavior = 2 // types, notations and missing values are inferred, or set by data.read
