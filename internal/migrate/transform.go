@@ -19,9 +19,11 @@ import (
 // transforms has an entry for each change to how a saved transform reads cells, the newest first. A transform from before
 // the change gets the option. To change the reading, raise job.Rules, and add an option with an entry here.
 var transforms = []struct {
-	change compat.DataBehavior
+	change compat.DataBehavior // the first version with the change; the list of names ends at 9
 	keep   func(*cell.Options)
 }{
+	{10, func(o *cell.Options) { o.ExactCase = true }},
+
 	{compat.AddedColumns, func(o *cell.Options) { o.FirstFileTypes = true }},
 
 	{compat.PaddedCodes, func(o *cell.Options) { o.ExactCodes = true }},

@@ -9,7 +9,7 @@ import (
 )
 
 func TestOptions(t *testing.T) {
-	if got := *Options(9); got != (cell.Options{}) {
+	if got := *Options(10); got != (cell.Options{}) {
 		t.Errorf("a new transform has the options %+v", got)
 	}
 	first := reflect.ValueOf(*Options(1))

@@ -98,7 +98,8 @@ func TestDecisions(t *testing.T) {
 	if got := p.read("out/model/vocabulary.txt"); !strings.HasPrefix(got, want) {
 		t.Errorf("the columns are\n%s", got)
 	}
-	if !strings.Contains(p.read("out/job.json"), `"rules":9`) || !strings.HasPrefix(p.read("out/model/transform.json"), `{"version":9`) {
+	if !strings.Contains(p.read("out/job.json"), `"rules":10`) ||
+		!strings.HasPrefix(p.read("out/model/transform.json"), `{"version":10`) {
 		t.Error("the version of the rules is missing")
 	}
 	p.ok("train", "job.yaml", "output=several", "--servers", "2", "--trainers", "3")

@@ -11,6 +11,8 @@ type Options struct {
 	Unnormalized bool
 	// ExactCodes tells the categories 02138 and 2138 apart, also if the training data has only one of them.
 	ExactCodes bool
+	// ExactCase takes a category for unseen if the training data has it only in another case or with other blanks.
+	ExactCase bool
 	// ExactLabels tells labels apart that differ in case or in surrounding spaces.
 	ExactLabels bool
 	// ExactIDs tells the user or item 17.0 from 17.
