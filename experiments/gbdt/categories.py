@@ -19,7 +19,6 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
-import fit_catboost
 import tools
 from tables import DATA, Table, labelled, r
 
@@ -126,6 +125,8 @@ def timed(*command: str) -> float:
 
 def measure(tool: str, directory: str, kind: str) -> tuple[float, float]:
     """Returns a tool's test loss and seconds."""
+    import fit_catboost  # here, so that the scripts that only load the tables need no CatBoost
+
     if tool == "parley":
         seconds = timed(tools.PARLEY, "train", "--force", f"{directory}/job.yaml")
         report = json.loads(tools.run("evaluate", "--json", f"{directory}/gbdt", f"{directory}/test.csv"))
