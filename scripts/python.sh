@@ -47,8 +47,8 @@ if [[ $parts == *lint* ]]; then
 	"$venv/bin/mypy" examples/machines experiments/overview.py || failed=1
 	"$python" experiments/overview.py --check || failed=1
 	# One at a time, because their scripts have the same names.
-	for experiment in text/compare.py networks/wide_deep.py evaluation gam glm pipeline search sharding streams team \
-		tracking validation; do
+	for experiment in cluster/kill.py defaults/settings.py text/compare.py networks/wide_deep.py evaluation gam glm \
+		pipeline profile search sharding streams team tracking validation; do
 		"$venv/bin/mypy" "experiments/$experiment" || failed=1
 	done
 	for experiment in als daily losses scoring size; do
@@ -61,13 +61,9 @@ if [[ $parts == *lint* ]]; then
 	MYPYPATH=python:experiments/sharding "$venv/bin/mypy" experiments/topics --exclude '/(exact|lsi|other_tools)\.py$' ||
 		failed=1
 	"$venv/bin/mypy" experiments/readers --exclude '/lakes\.py$' || failed=1
-	# These come last, because each change of options makes mypy discard its cache and check the libraries again.
-	MYPYPATH=python "$venv/bin/mypy" --follow-imports=silent --allow-subclassing-any examples/two-tower || failed=1
-	"$venv/bin/mypy" --follow-imports=silent --allow-subclassing-any deploy/kubernetes/gpu || failed=1
-	"$venv/bin/mypy" --follow-imports=silent --allow-untyped-calls experiments/cluster/kill.py || failed=1
-	MYPYPATH=experiments/sharding:experiments/als:experiments/speedup \
-		"$venv/bin/mypy" --allow-subclassing-any experiments/custom || failed=1
-	"$venv/bin/mypy" --follow-imports=silent experiments/defaults/settings.py || failed=1
+	MYPYPATH=python "$venv/bin/mypy" examples/two-tower || failed=1
+	MYPYPATH=experiments/sharding:experiments/als:experiments/speedup "$venv/bin/mypy" experiments/custom || failed=1
+	"$venv/bin/mypy" deploy/kubernetes/gpu || failed=1
 fi
 if [[ $parts == *wheel* ]]; then
 	"$venv/bin/pip" install --quiet --no-build-isolation --no-deps --force-reinstall .
