@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -12,16 +13,31 @@ import (
 	"time"
 	"weak"
 
+	"parley/internal/artifact"
 	"parley/internal/linalg/parallel"
+	"parley/internal/process/clock"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // submitHeld submits a job, and returns when a function is blocked in it, some rounds after the start.
+//
+// A job with replicas is held only once these are ready. Before that training does not wait for them, so blocking one
+// would hold nothing up. Meanwhile its batches get ever slower, or this short job could end before they are ready.
 func (c *cluster) submitHeld(function string, overrides []string) (id string, release func()) {
 	held, release := context.WithCancel(c.ctx)
+	starting, started := context.WithCancel(c.ctx)
+	defer started()
+	if !slices.Contains(overrides, "run.replicas=2") {
+		started()
+	}
 	reached := make(chan struct{})
-	var calls atomic.Int64
+	var calls, batches atomic.Int64
 	id = c.submit(func() {
-		if !within(function) {
+		if starting.Err() == nil && within("hookedModel.Learn") {
+			n := batches.Add(1)
+			clock.Sleep(starting, time.Duration(n*n)*100*time.Microsecond)
+		}
+		if starting.Err() == nil || !within(function) {
 			return
 		}
 		n := calls.Add(1)
@@ -32,9 +48,23 @@ func (c *cluster) submitHeld(function string, overrides []string) (id string, re
 			<-held.Done()
 		}
 	}, overrides...)
+	if outcome, err := c.client.Follow(starting, id, onReplicated(started)); starting.Err() == nil {
+		c.t.Fatalf("the job has ended before its replicas were ready: %v, %v", outcome.GetFault(), err)
+	}
 	c.await(reached)
 	return id, release
 }
+
+// onReplicated is a watcher that is called when each range of a job has a replica that is ready.
+type onReplicated func()
+
+func (f onReplicated) Event(e artifact.Event) {
+	if e.Code == artifact.CodeReplicated {
+		f()
+	}
+}
+
+func (onReplicated) Status(*parleyv1.JobStatus) {}
 
 // TestLongRound: during one round, checkpoints are due, a server leaves, others join, and further jobs run.
 // PARLEY_LONG_ROUND=60s makes the round outlast all timeouts.
