@@ -91,7 +91,7 @@ func (a *Applier) appendAverages(dst *batch.CSR, in *Parser, row int) bool {
 		b := &a.t.def.States[i]
 		a.key = a.key[:0]
 		for j, known := range b.averages().Known {
-			value := a.valueOf(in, i, j, row)
+			value := b.index().inKnownCase(j, a.valueOf(in, i, j, row))
 			if !known[string(value)] {
 				value = []byte(AnyValue)
 			}

@@ -153,9 +153,21 @@ func (a *Applier) fillCategorical(in *Parser, i int, columns []uint32) {
 	index := b.index()
 	for row, bad := range in.Bad {
 		if !bad {
-			columns[row] = a.lookUp(index, b.base, a.keyOf(in, i, row), rest)
+			columns[row] = a.lookUpCombination(in, i, row, index, rest)
 		}
 	}
+}
+
+// lookUpCombination returns the column of a row's category of feature i, which is not plain, or rest if it has none.
+func (a *Applier) lookUpCombination(in *Parser, i, row int, index categoryIndex, rest uint32) uint32 {
+	id := index.names.Find(a.keyOf(in, i, row, categoryIndex{}))
+	if id < 0 && index.anyCase != nil {
+		id = index.names.Find(a.keyOf(in, i, row, index))
+	}
+	if id < 0 {
+		return rest
+	}
+	return a.t.def.States[i].base + uint32(id)
 }
 
 // fillCategories is fillCategorical for the cells of one column.
@@ -186,14 +198,16 @@ func (a *Applier) lookUp(index categoryIndex, base uint32, key []byte, rest uint
 
 // lookUpCanonical is lookUp for a category that the index lacks in this spelling.
 func (a *Applier) lookUpCanonical(index categoryIndex, base uint32, key []byte, rest uint32) uint32 {
-	if index.respelled == nil {
-		return rest
-	}
-	if usual := AppendCanonical(a.key[:0], key); usual != nil {
-		a.key = usual
-		if id := index.findCanonical(usual); id >= 0 {
-			return base + uint32(id)
+	if index.respelled != nil {
+		if usual := AppendCanonical(a.key[:0], key); usual != nil {
+			a.key = usual
+			if id := index.findCanonical(usual); id >= 0 {
+				return base + uint32(id)
+			}
 		}
+	}
+	if id := index.findInAnyCase(key); id >= 0 {
+		return base + uint32(id)
 	}
 	return rest
 }
@@ -214,15 +228,15 @@ func (a *Applier) fillTimePart(in *Parser, i int, columns []uint32) {
 	}
 }
 
-// keyOf returns the dictionary key of a row's category of feature i.
-func (a *Applier) keyOf(in *Parser, i, row int) []byte {
+// keyOf returns the dictionary key of a row's category of feature i, with its values in the case that an index knows.
+func (a *Applier) keyOf(in *Parser, i, row int, index categoryIndex) []byte {
 	parts := a.binding.Features[i].Parts
 	if len(parts) == 1 {
-		return a.valueOf(in, i, 0, row)
+		return index.inKnownCase(0, a.valueOf(in, i, 0, row))
 	}
 	a.key = a.key[:0]
 	for j := range parts {
-		a.key = AppendPart(a.key, a.valueOf(in, i, j, row))
+		a.key = AppendPart(a.key, index.inKnownCase(j, a.valueOf(in, i, j, row)))
 	}
 	return a.key
 }

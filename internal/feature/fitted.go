@@ -85,7 +85,7 @@ func (f Fitted) Category(part int, text string, rules *CellRules) string {
 	if aliases := f.index().aliases; aliases != nil && aliases[part][text] != "" {
 		return aliases[part][text]
 	}
-	return text
+	return string(f.index().inKnownCase(part, []byte(text)))
 }
 
 // UsualTexts yields the usual spellings of some values of one part of a feature, of their aliases and of the markers of

@@ -121,6 +121,9 @@ func (l *Layout) prepareLookups(i int, options *cell.Options) {
 		if options.Spelling == cell.BooleanDigits && spec.IsCross() {
 			index.aliases = aliasesOfCross(values, &spec, options)
 		}
+		if !options.ExactCase {
+			index.anyCase = caseIndexes(values, &spec, index.names)
+		}
 		index.names.ExpectLookups()
 		return index
 	})

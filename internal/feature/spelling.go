@@ -193,5 +193,8 @@ func (x categoryIndex) find(name []byte) int {
 	if at := x.names.Find(name); at >= 0 {
 		return at
 	}
-	return x.findCanonical(AppendCanonical(nil, name))
+	if at := x.findCanonical(AppendCanonical(nil, name)); at >= 0 {
+		return at
+	}
+	return x.findInAnyCase(name)
 }

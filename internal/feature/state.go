@@ -61,6 +61,8 @@ type categoryIndex struct {
 	respelled map[string]int
 	// aliases has, for each part of a cross, the known values by their spellings that the training data lacks.
 	aliases []map[string]string
+	// anyCase has the result of caseIndexes. It is nil if categories match only in their own case.
+	anyCase []func() *caseIndex
 }
 
 // index returns the index of the feature's categories. It is built on first use, since all trainers wait while the

@@ -37,7 +37,7 @@ func (n *unseenCategoryStats) notable(share float64) bool {
 
 // unseenCategoriesOf counts the test rows whose category is known neither from training nor to the earlier model of a
 // warm start, which b then includes. A count that is not notable may be too high.
-func unseenCategoriesOf(b *feature.State, warm bool, train, test *categoryCounts) (n unseenCategoryStats) {
+func unseenCategoriesOf(b *feature.State, train, test *categoryCounts) (n unseenCategoryStats) {
 	trained := train.tally()
 	n.trained, n.once = trained.Rows, trained.Once
 	n.rows, n.unseen = test.tally().Rows, test.singles.Distinct // singles do not occur in training
@@ -47,8 +47,7 @@ func unseenCategoriesOf(b *feature.State, warm bool, train, test *categoryCounts
 		return bound
 	}
 	test.eachAbsentFrom(train, func(name []byte, rows int64) {
-		mayBeKnown := warm || feature.AppendCanonical(nil, name) != nil
-		if !mayBeKnown || !b.HasCategory(name) {
+		if !b.HasCategory(name) {
 			n.add(name, rows)
 		}
 	})
@@ -92,7 +91,7 @@ func (f *Fit) UnseenIn(t *feature.Transform, test *Fit) []param.Warning {
 		if !spec.IsPlain() {
 			continue
 		}
-		n := unseenCategoriesOf(&def.States[i], f.plan.spec.Earlier != "", trained[spec.Name()], tested[spec.Name()])
+		n := unseenCategoriesOf(&def.States[i], trained[spec.Name()], tested[spec.Name()])
 		if n.notable(share) {
 			parts = append(parts, fmt.Sprintf("%s in %d of %d rows (such as %s)", spec.Name(), n.unseen, n.rows, table.Quote(n.example)))
 		}
