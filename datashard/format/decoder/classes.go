@@ -23,9 +23,10 @@ func (d *Decoder) numberLabel(ctx context.Context) (func(dst, label []byte) ([]b
 	if rule := d.Policy.Spec.Label; rule != nil {
 		return func(dst, label []byte) ([]byte, string) {
 			value, ok := rule.Map[string(label)]
-			if ok {
+			if ok || feature.ResemblesKey(rule.Map, nil, label) {
 				d.matched.Store(string(label), true)
-			} else {
+			}
+			if !ok {
 				value, ok = rule.Map["*"]
 			}
 			if !ok {
@@ -78,4 +79,21 @@ func (d *Decoder) UnmatchedKeys() []string {
 		_, matched := d.matched.Load(key)
 		return matched || key == "*"
 	})
+}
+
+// CheckKeys returns the error of feature.CheckMapKeys about the file of labels of training data, named path.
+func (d *Decoder) CheckKeys(path string) error {
+	unmatched := d.UnmatchedKeys()
+	if p := d.Policy; len(unmatched) == 0 || p.Test || p.Fitted != nil || p.Spec.Rules.IsFrozen() && p.Spec.Rules != 0 {
+		return nil
+	}
+	keys := d.Policy.Spec.Label.Map
+	var others []string
+	for label := range d.matched.Range {
+		if _, isKey := keys[label.(string)]; !isKey {
+			others = append(others, label.(string))
+		}
+	}
+	slices.Sort(others)
+	return feature.CheckMapKeys(path, keys, unmatched, others)
 }

@@ -382,6 +382,9 @@ func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 	if err := f.quality(m, &summary); err != nil {
 		return nil, err
 	}
+	if err := f.total().AllRows().Labels().CheckKeys(datasetName(m.Files)); err != nil {
+		return nil, err
+	}
 	if err := f.checkVocabulary(m, summary.LargestColumn+1); err != nil {
 		return nil, err
 	}

@@ -63,7 +63,8 @@ func (l *LabelFit) countExact(in *batchCounter, first BatchOrigin, row int) {
 	}
 	if b.Label.Map != nil {
 		if text := in.Cell(b.LabelAt, row); !l.exact.matched[string(text)] {
-			if key, _ := feature.MapKey(b.Label.Map, b.LabelKeys, text); key != "*" {
+			key, _ := feature.MapKey(b.Label.Map, b.LabelKeys, text)
+			if key != "*" || feature.ResemblesKey(b.Label.Map, l.exact.matched, text) {
 				l.exact.matched[string(text)] = true
 			}
 		}
@@ -124,4 +125,18 @@ func (l *LabelFit) UnmatchedKeys() []string {
 		matched[key] = true
 	}
 	return slices.DeleteFunc(sortedKeys(rule.Map), func(key string) bool { return matched[key] })
+}
+
+// CheckKeys returns the error of feature.CheckMapKeys about the dataset at a path.
+func (l *LabelFit) CheckKeys(path string) error {
+	unmatched := l.UnmatchedKeys()
+	if len(unmatched) == 0 || l.plan.spec.Rules.IsFrozen() {
+		return nil
+	}
+	keys := l.plan.config.Label.Map
+	others := slices.DeleteFunc(sortedKeys(l.exact.matched), func(text string) bool {
+		key, _ := feature.MapKey(keys, l.binding.LabelKeys, []byte(text))
+		return key != "*"
+	})
+	return feature.CheckMapKeys(path, keys, unmatched, others)
 }
