@@ -52,6 +52,9 @@ func (r Runner) Resubmit(ctx context.Context, request Request) (*Result, error) 
 	run := r.begin(request)
 	defer run.end()
 	j, err := run.jobOfID(ctx, request.Path)
+	if err == nil {
+		err = j.Complete(request.Overrides)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -56,18 +56,18 @@ unreachable; 130 interrupted, after writing a checkpoint.`,
 func jobResumeCommand() *cobra.Command {
 	var o trainOptions
 	c := &cobra.Command{
-		Use:   "resume ID",
+		Use:   "resume ID [KEY=VALUE...]",
 		Short: "Resume a failed or stopped job on its cluster",
 		Long: `Resume resubmits a job of a cluster and follows it, as parley train does. The job gets a new ID and
 continues from its last complete checkpoint, or from the start if it has none. This is the same as
-parley resume ID --cluster, except that it takes no keys, and that the job's own code needs no
---allow-exec.
+parley resume ID --cluster, and takes the same keys, such as data.train.encoding=NAME. But the
+job's own code needs no --allow-exec.
 
 Exit codes: 0 success; 1 the job failed; 2 usage error, or the job is unknown, still running or
 already complete; 3 cluster unreachable; 130 interrupted, after writing a checkpoint.`,
 		Example: `  parley job resume a9a-3f07c2 --cluster 127.0.0.1:7700
   parley job resume a9a-3f07c2 --detach --json`,
-		Args:              exactArgs("a job ID, as listed by parley jobs"),
+		Args:              atLeastOneArg("a job ID, as listed by parley jobs"),
 		ValidArgsFunction: completeArgs(completeJobs(runner.IsResumable)),
 	}
 	clusterFlag(c, &o.cluster)

@@ -44,6 +44,7 @@ class Model:
     Arrow table, or a dict for one row, and matches columns by name, in any case. A model of numbered features takes a
     NumPy or SciPy matrix. A text model also takes a list of documents. Every model takes a path or URL. A topic model
     also takes any iterable of documents: strings, lists of tokens or bags of words, as in training.
+    `encoding` is that of the text files at a path, such as "cp932", if it is not UTF-8.
 
     A model of the kind custom contains code. `predict`, `predict_table` and `evaluate` run it with your permissions,
     and so need `allow_exec=True`. Loading the model runs nothing.
@@ -169,45 +170,47 @@ class Model:
             return {"identity": "squared", "log": "poisson", "logit": "logistic"}[loss["link"]]
         return str(loss)
 
-    def predict(self, rows: Any) -> Any:
+    def predict(self, rows: Any, *, encoding: str | None = None) -> Any:
         """Return what `parley predict` prints for each row.
 
         That is a label for the losses hinge and softmax, the probability of the second class for the
         logistic loss, and a number for the others. The result is a NumPy array. For a custom model it is a dict with
         an array for each output.
         """
+        flags = _encoding_flags(rows, encoding)
         if self._has_code:
-            return self._outputs(rows)
+            return self._outputs(rows, flags)
         if self._loss not in ("hinge", "softmax"):
-            return self._numbers(rows, 1, "predict")[:, 0]
-        lines = self._lines(rows, "predict", "--json").splitlines()
+            return self._numbers(rows, 1, "predict", *flags)[:, 0]
+        lines = self._lines(rows, "predict", "--json", *flags).splitlines()
         parse = {"U": str, "f": float}.get(self.classes.dtype.kind, int)
         labels = {line: parse(json.loads(line)["prediction"]) for line in set(lines)}
         return np.array([labels[line] for line in lines], dtype=self.classes.dtype)
 
-    def _outputs(self, rows: Any) -> dict[str, NDArray[np.float32]]:
+    def _outputs(self, rows: Any, flags: Sequence[str]) -> dict[str, NDArray[np.float32]]:
         """Return the named outputs of a custom model, with the shapes that its code gives them."""
         shapes = {output["name"]: output["shape"] or [] for output in self.info["job"]["model"]["module"]["outputs"]}
         if is_table(rows) and len(rows := table_of(rows)) == 0:  # The command refuses data without rows.
             return {name: np.empty((0, *shape), np.float32) for name, shape in shapes.items()}
-        table = self._scores("predict", rows, ["--max-bad-rows=0"])
+        table = self._scores("predict", rows, ["--max-bad-rows=0", *flags])
         outputs = {}
         for name, shape in shapes.items():
             values = table[name].combine_chunks()
             outputs[name] = np.array(values.flatten() if shape else values, np.float32).reshape(len(table), *shape)
         return outputs
 
-    def predict_proba(self, rows: Any) -> NDArray[np.float64]:
+    def predict_proba(self, rows: Any, *, encoding: str | None = None) -> NDArray[np.float64]:
         """Return the probabilities of `classes`, with the shape (rows, classes)."""
         self._check_no_code("predict_proba")
         if self._loss == "softmax":
-            return self._numbers(rows, len(self.classes), "predict", "--probabilities")
+            flags = _encoding_flags(rows, encoding)
+            return self._numbers(rows, len(self.classes), "predict", "--probabilities", *flags)
         if self._loss != "logistic":
             raise InputError(f"this {self.kind} model has no probabilities: they require a logistic or softmax loss")
-        positive = self.predict(rows)
+        positive = self.predict(rows, encoding=encoding)
         return np.column_stack([1 - positive, positive])
 
-    def predict_interval(self, rows: Any, coverage: float = 0.9) -> NDArray[np.float64]:
+    def predict_interval(self, rows: Any, coverage: float = 0.9, *, encoding: str | None = None) -> NDArray[np.float64]:
         """Return the lower and upper bounds of `parley predict --interval`, with the shape (rows, 2).
 
         The model must be a regression that was trained with `data.holdout` or `data.test`.
@@ -215,7 +218,7 @@ class Model:
         self._check_no_code("predict_interval")
         if not 0 < coverage < 1:
             raise InputError(f"coverage must be between 0 and 1, such as 0.9, not {coverage}")
-        return self._numbers(rows, 3, "predict", interval=float(coverage))[:, 1:]
+        return self._numbers(rows, 3, "predict", *_encoding_flags(rows, encoding), interval=float(coverage))[:, 1:]
 
     def predict_table(
         self,
@@ -228,6 +231,7 @@ class Model:
         interval: float | None = None,
         max_bad_rows: int | None = None,
         vector_column: str | None = None,
+        encoding: str | None = None,
     ) -> Any:
         """Return the table that `parley predict` writes with the flags of the same names, or `parley transform`.
 
@@ -248,6 +252,7 @@ class Model:
         given["vector-column"] = vector_column
         flags += [f"--{name}={value}" for name, value in given.items() if value is not None]
         flags += ["--probabilities"] if probabilities else []
+        flags += _encoding_flags(rows, encoding)
         command = "transform" if self.info["job"]["model"].get("topics") else "predict"
         if vector_column is not None and command != "transform":
             raise InputError(f"vector_column is for topic models, and this one has the kind {self.kind}: omit it")
@@ -348,6 +353,7 @@ class Model:
         max_bad_rows: int = 0,
         include_seen: bool = False,
         predictions: str | None = None,
+        encoding: str | None = None,
     ) -> Evaluation:
         """Measure the model on labeled rows, as `parley evaluate` does with the flags of the same names.
 
@@ -366,7 +372,7 @@ class Model:
             flags.append(f"--html={Path(html).expanduser()}")
         if self._has_code and (y is not None or sample_weight is not None):
             raise InputError("the loss of a custom model names its own columns: put y and sample_weight into the table")
-        flags += self._consent()
+        flags += self._consent() + _encoding_flags(rows, encoding)
         with self._on_disk() as scratch:
             if isinstance(against, Model):
                 against._consent()  # The one flag of the command covers both models.
@@ -419,10 +425,11 @@ class Model:
         rows.data.weights = None if weights is None else numbers_of("sample weights", weights, len(rows))
         return source_of(rows, scratch)
 
-    def transform(self, rows: Any) -> NDArray[np.float64]:
+    def transform(self, rows: Any, *, encoding: str | None = None) -> NDArray[np.float64]:
         """Return what `parley transform` prints, with the shape (rows, topics)."""
         self._check_no_code("transform")
-        return self._numbers(rows, self.info["job"]["model"].get("topics", 0), "transform")
+        topics = self.info["job"]["model"].get("topics", 0)
+        return self._numbers(rows, topics, "transform", *_encoding_flags(rows, encoding))
 
     def topics(
         self, top: int = 10, *, terms: Any = None, corpus: Any = None, html: StrPath | None = None
@@ -691,3 +698,12 @@ def _table_from(scratch: Path, command: str, *arguments: StrPath, own_python: bo
     _command.run(command, f"--out={out}", *arguments, scratch=scratch, own_python=own_python)
     with pa.OSFile(str(out)) as file:
         return pa.ipc.open_file(file).read_all()
+
+
+def _encoding_flags(rows: Any, encoding: str | None) -> list[str]:
+    """Return the flags of a command that reads rows in an encoding, which only a path has."""
+    if encoding is None:
+        return []
+    if not isinstance(rows, str | os.PathLike):
+        raise InputError("encoding is for a path or URL, and these rows are in memory: omit it")
+    return [f"--encoding={encoding}"]

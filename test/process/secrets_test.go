@@ -246,6 +246,10 @@ func TestResumeWithSecrets(t *testing.T) {
 		return id
 	}
 	id := trains(node, p.ok("train", "job.yaml", address, "data.train.format=libsvm", "run.epochs=1000000", "--detach", "--cluster", node.Bind))
+	unknown := p.run("job", "resume", id, "data.train.encoding=klingon", "--detach", "--cluster", node.Bind)
+	if unknown.code != exitUsage || !strings.Contains(unknown.stderr, "is not a supported encoding") {
+		t.Errorf("an unknown encoding: exit code %d, %s", unknown.code, unknown.stderr)
+	}
 	trains(node, p.ok("job", "resume", id, "--detach", "--cluster", node.Bind))
 	trains(node, p.ok("resume", "out", "--detach", "--cluster", node.Bind))
 	o := p.run("resume", "out", "--detach", "--cluster", other.Bind)

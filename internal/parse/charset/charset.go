@@ -10,6 +10,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
@@ -33,6 +34,9 @@ const (
 	AdviceForNUL = "for UTF-16, set data.train.encoding or --encoding to utf-16le or utf-16be"
 )
 
+// codePages has the web's names for the code pages of East Asian Windows, which Python and iconv know by their numbers.
+var codePages = map[string]string{"cp932": "shift_jis", "cp936": "gbk", "cp949": "euc-kr", "cp950": "big5"}
+
 // lookup returns the encoding with an IANA name, or nil. Text in UTF-8 and in Mixed needs no decoder.
 func lookup(name string) encoding.Encoding {
 	if name == "" || name == Mixed {
@@ -41,7 +45,7 @@ func lookup(name string) encoding.Encoding {
 	e, _ := ianaindex.IANA.Encoding(name)
 	if e == nil {
 		// The web has more names, such as cp1252. For some, such as Windows-31J and GB2312, x/text has a table only there.
-		e, _ = htmlindex.Get(name)
+		e, _ = htmlindex.Get(cmp.Or(codePages[strings.ToLower(name)], name))
 	}
 	if e == encoding.Replacement {
 		return nil

@@ -13,6 +13,7 @@ func TestDecode(t *testing.T) {
 		{"windows-1252", "\x80 caf\xE9", "€ café"},
 		{"Windows-1250", "z\xB3oty", "złoty"},
 		{"shift_jis", "\x93\x8C\x8B\x9E", "東京"},
+		{"CP932", "\x87\x40\x93\x8C", "①東"},
 		{"Windows-31J", "\x93\x8C\x8B\x9E", "東京"},
 		{"IBM037", "\x81\x25", "a\n"},
 		{"utf-16le", "a\x00\x3D\xD8\xB2\xDE", "a🚲"},
