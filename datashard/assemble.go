@@ -70,7 +70,7 @@ func (sc *Scanner) assemble(ctx context.Context, splits []plan.Split, all *unitS
 		m.MoreLabels = labels.More
 		m.Least = labels.Least
 	}
-	if err := sc.source.checkGaps(m, scans); err != nil {
+	if err := sc.checkFieldsOfFiles(ctx, m); err != nil {
 		return nil, err
 	}
 	if m.Warnings, err = checkRepeats(m, scans); err != nil {
@@ -91,6 +91,9 @@ func (sc *Scanner) completeManifest(ctx context.Context, m *plan.Manifest) (*Sca
 	// them.
 	m.Classes = sc.decoder.Classes
 	m.Warnings = append(m.Warnings, sc.schema.warnings()...)
+	if err := sc.decoder.CheckKeys(sc.source.Labels.String()); err != nil {
+		return nil, err
+	}
 	// UnmatchedKeys are the keys of data.label.map that no row has.
 	m.Warnings = append(m.Warnings, datastats.UnmatchedKeys(sc.source.Labels.String(), sc.decoder.UnmatchedKeys())...)
 	// These record which data was read: the version of a Delta or Iceberg table, the range of key=value directories,
@@ -201,27 +204,6 @@ func (l *Listing) checkFiltered(m *plan.Manifest, scans []rowindex.Scan) error {
 		}
 	}
 	return l.source.checkRows(m)
-}
-
-// checkGaps refuses to predict for a file that has a line of only separators before a row, if the predictions can only
-// be matched to the rows by their position. If that line is a row of missing values, all later ones would shift.
-func (s *Source) checkGaps(m *plan.Manifest, scans []rowindex.Scan) error {
-	if s.Fitted == nil || !s.Unlabeled || s.Evaluation || len(s.Keep) > 0 || s.Where != "" {
-		return nil
-	}
-	var gaps csv.Gaps
-	for i, scan := range scans {
-		split := m.Splits[i]
-		if split.Part == 0 {
-			gaps = csv.Gaps{}
-		}
-		if gaps.Add(scan.Gaps, scan.Rows, scan.Header.Lines+split.Line); gaps.Followed {
-			return param.Errorf(param.Invalid, "%s:%d: the line has only separators, so it is no row, and the later "+
-				"predictions would be out of line: delete it, or if it is a row of missing values, add a column such as "+
-				"an id", m.Files[split.File].Path, gaps.First)
-		}
-	}
-	return nil
 }
 
 // checkRepeats returns the warning about headers within the files of a manifest, given the scans of its splits. One with

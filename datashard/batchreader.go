@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"math"
 	"slices"
 	"sort"
@@ -49,10 +48,6 @@ type Batch struct {
 	Lacking map[string]int64
 	// Unreadable counts the cells that the features have taken for missing values.
 	Unreadable feature.UnreadableCells
-	// Skipped counts the lines of an unlabeled csv or tsv file that consist only of separators, and so yield no row.
-	Skipped int64
-	// FirstSkipped is the first of these lines, as FILE:LINE, or empty.
-	FirstSkipped string
 	// Terms counts the terms of text that were looked up in the model's vocabulary.
 	Terms int64
 	// Dropped counts those of them that the vocabulary lacks.
@@ -116,8 +111,6 @@ func (r *BatchReader) Read(ctx context.Context, first, rows int64) (*Batch, erro
 	b.Bad = b.Bad[:0]
 	b.Unreadable = feature.UnreadableCells{}
 	b.Blank = 0
-	b.Skipped = 0
-	b.FirstSkipped = ""
 	b.Lacking = map[string]int64{}
 	for i := range b.Inputs {
 		b.Inputs[i].Reset()
@@ -165,7 +158,7 @@ func (l *Loader) KeptCells(ctx context.Context, rows int64, each func(*table.Bat
 	return err
 }
 
-// countBlank updates Batch.Blank and Batch.Skipped for the run that was parsed last. A blank row has no value in any
+// countBlank updates Batch.Blank for the run that was parsed last. A blank row has no value in any
 // model input, as with a line of measurement units below a csv header.
 func (r *BatchReader) countBlank(run rowRun) {
 	p := r.featureParser
@@ -178,25 +171,6 @@ func (r *BatchReader) countBlank(run rowRun) {
 		b.FirstBlank = run.badRow(&p.offsets, table.BadRow{Row: rows[0]})
 	}
 	b.Blank += int64(len(rows))
-	if run.typed() {
-		return
-	}
-	skipped := func(first, count int64) {
-		b.Skipped += count
-		b.FirstSkipped = cmp.Or(b.FirstSkipped, fmt.Sprintf("%s:%d", run.file.Path, first))
-	}
-	// If the data repeats its header, lines that were skipped before the first row may be such headers, which have a
-	// warning of their own.
-	isRepeat := func(w param.Warning) bool { return w.Code == RepeatedHeaderWarning }
-	repeats := slices.ContainsFunc(p.manifest.Warnings, isRepeat)
-	// Lines that were skipped between the header and the first row belong to no run, so they are counted here.
-	// layout.Lines is the number of lines up to the end of the header.
-	if next := run.layout.Lines + 1; run.atFileStart && run.line > next && !repeats {
-		skipped(next, run.line-next)
-	}
-	if lines := p.csv.Skipped; len(lines) > 0 {
-		skipped(run.line+int64(lines[0])-1, int64(len(lines)))
-	}
 }
 
 // appendCells appends the kept columns of a run to Batch.Cells. It fails on a row whose kept cells cannot be read,

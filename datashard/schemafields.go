@@ -136,6 +136,79 @@ func (sc *Scanner) readFields(ctx context.Context) (*fileheader.JSONFields, erro
 	return sc.listing.headerReader().FieldsOf(all, len(sc.listing.keyNames)), nil
 }
 
+// checkFieldsOfFiles is checkInputs for jsonl, given the manifest with the rows of each file. The beginning of a file
+// nearly always shows that it has all inputs. Only the other files are read again.
+func (sc *Scanner) checkFieldsOfFiles(ctx context.Context, m *plan.Manifest) error {
+	s := sc.schema
+	if s.format.Name != "jsonl" || !s.source.Unlabeled || len(m.Files) < 2 || s.policy.Transform() == nil {
+		return nil
+	}
+	// An input that all files lack is reported when the model is bound to the columns.
+	known, keys := table.NewIndex(s.names), s.names[len(s.names)-s.keyColumns:]
+	inputs := slices.DeleteFunc(s.policy.Transform().Inputs(), func(in feature.Input) bool {
+		return in.Optional || in.Rare || !known.Has(in.Name) || slices.Contains(keys, in.Name)
+	})
+	return parallel.Try(ctx, len(m.Files), func(ctx context.Context, i int) error {
+		if m.Files[i].Rows == 0 || firstLacking(inputs, s.layouts[i].Fields) == "" {
+			return nil
+		}
+		fields, err := sc.fieldsOfFile(ctx, m, i, inputs)
+		if name := firstLacking(inputs, fields); err == nil && name != "" {
+			return param.Errorf(param.Invalid, "%s: no line has the field %s, which the model needs and other files "+
+				"have: if it was renamed, restore its name, and otherwise add it, even as null", m.Files[i].Path,
+				table.Quote(name))
+		}
+		return err
+	})
+}
+
+// fieldsOfFile returns the fields of one file of a manifest. It stops once it has found some inputs.
+func (sc *Scanner) fieldsOfFile(ctx context.Context, m *plan.Manifest, file int,
+	inputs []feature.Input) ([]string, error) {
+	var fields []string
+	for _, split := range m.Splits {
+		if split.File != file || firstLacking(inputs, fields) == "" {
+			continue
+		}
+		s, err := sc.splits.open(ctx, split.SplitID)
+		if err != nil {
+			return nil, err
+		}
+		schema, err := sc.listing.headerReader().ReadSplitFields(ctx, s.Data, split.SplitID)
+		if err != nil {
+			return nil, err
+		}
+		names, unread := schema.Columns(func(string) bool { return true })
+		fields = slices.AppendSeq(append(fields, names...), maps.Keys(unread))
+	}
+	return fields, nil
+}
+
+// firstLacking returns the first input that some fields lack in any case, or "". A field without others within it
+// may be an array or null, and so stands for all that are nested in it.
+func firstLacking(inputs []feature.Input, fields []string) string {
+	isLeaf := map[string]bool{}
+	for _, name := range fields {
+		isLeaf[table.Fold(name)] = true
+	}
+	for _, name := range fields {
+		if at := strings.LastIndexByte(name, '.'); at > 0 && isLeaf[table.Fold(name[:at])] {
+			isLeaf[table.Fold(name[:at])] = false
+		}
+	}
+	for _, in := range inputs {
+		name := table.Fold(in.Name)
+		_, has := isLeaf[name]
+		for at := len(name); !has && at > 0; has = at > 0 && isLeaf[name[:at]] {
+			at = strings.LastIndexByte(name[:at], '.')
+		}
+		if !has {
+			return in.Name
+		}
+	}
+	return ""
+}
+
 // Unread lists the skipped fields of jsonl files, with the reasons. rows is the dataset's row count.
 func (s *Schema) Unread(rows int64) (all []coltype.Decision) {
 	if s.format.Name != "jsonl" {

@@ -53,7 +53,7 @@ func (l *fileLayout) cell(column int) int {
 }
 
 // checkInputs refuses to predict for a file that lacks an input of the model which other files have, as for that file
-// alone. In a Delta or Iceberg table, such a column is null by definition.
+// alone. In a Delta or Iceberg table, such a column is null by definition. jsonl has checkFieldsOfFiles.
 func (s *Schema) checkInputs() error {
 	if !s.source.Unlabeled || s.listing.lake != nil || s.format.Name == "jsonl" {
 		return nil

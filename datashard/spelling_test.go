@@ -172,22 +172,64 @@ func TestRepeatedHeaders(t *testing.T) {
 }
 
 // TestGapBeforeARow moves a line of separators over the boundaries of chunks and splits.
-func TestGapBeforeARow(t *testing.T) {
-	_, m := trainedOn(t, "a.csv", "size,age,rent\n10,1,100\n20,2,200\n30,5,300\n", flatsSpec())
-	const rows = 300
-	for before := range rows + 1 {
-		text := "size,age\n" + strings.Repeat("50,3\n", before) + strings.Repeat(",\n", 1+before%3*200) + strings.Repeat("70,8\n", rows-before)
-		source := Source{Path: job.Location(write(t, "a.csv", text)), Unlabeled: true, Fitted: &FittedInput{Transform: m.Transform, Columns: m.Columns}}
-		d, err := Start(t.Context(), source, Options{})
-		if err != nil {
-			t.Fatal(err)
+func TestLineOfSeparatorsIsPredicted(t *testing.T) {
+	_, m := trainedOn(t, "a.csv", "size,age,rent\n10,1,100\n30,5,300\n", flatsSpec())
+	const means, row = "20 3", "70 8"
+	for text, want := range map[string][]string{
+		"size,age\n,\n70,8\n":           {means, row},
+		"size,age\n70,8\n\n , \n70,8\n": {row, means, row},
+		"size,age\r\n70,8\r\n,\r\n,":    {row, means, means},
+		"size;age\n70;8\n;\n":           {row, means},
+		"size age\n70 8\n \n70 8\n":     {row, means, row},
+	} {
+		source := Source{Path: job.Location(write(t, "a.csv", text)), Unlabeled: true,
+			Fitted: &FittedInput{Transform: m.Transform, Columns: m.Columns}}
+		if got := outcome(t, source); !strings.Contains(got, fmt.Sprint(want)) {
+			t.Errorf("%q: got %s, want %s", text, got, want)
 		}
-		d.listing.sizes.Split, d.listing.sizes.Chunk = 300, 70
-		_, err = d.Scan(t.Context())
-		d.Close()
-		want := fmt.Sprintf("a.csv:%d: the line has only separators", before+2)
-		if before == rows && err != nil || before < rows && !strings.Contains(fmt.Sprint(err), want) {
-			t.Fatalf("after %d rows: %v", before, err)
+	}
+}
+
+func TestLineOfUnitsIsNotPredicted(t *testing.T) {
+	_, m := trainedOn(t, "a.csv", "size,age,rent\n10,1,100\n30,5,300\n", flatsSpec())
+	const rows = "50,3,900,\"1,5\",Oslo\n70,8,800,\"2,5\",Rome\n60,2,700,\"3,5\",Oslo\n"
+	for first, isUnits := range map[string]bool{
+		",,EUR,,": true, ",,EUR,km,name": true, "m2,,[EUR],,[-]": true, ",,,km,": true,
+		",,,,Oslo": false, ",,,,Paris": false, ",,open,,Paris": false, ",,open,,Oslo": false, ",,#DIV/0!,,": false,
+		"NA,NA,,,": false, ",,A17,,": false, "50,,EUR,km,": false,
+	} {
+		path := write(t, "a.csv", "size,age,rent,distance,city\n"+first+"\n"+rows)
+		source := Source{Path: job.Location(path), Unlabeled: true,
+			Fitted: &FittedInput{Transform: m.Transform, Columns: m.Columns}}
+		if got := outcome(t, source); strings.Contains(got, "if it holds units") != isUnits {
+			t.Errorf("%s: %s", first, got)
+		}
+	}
+}
+
+func TestJSONFileThatLacksAnInput(t *testing.T) {
+	const line = `{"size":50,"house":{"age":3},"v":[1,2],"rent":1}` + "\n"
+	trained := strings.Repeat(line+`{"size":70,"house":{"age":5},"v":[3,1],"rent":2}`+"\n", 10) +
+		`{"size":60,"house":{"age":4},"v":[2,2],"pool":1,"rent":3}` + "\n"
+	_, m := trainedOn(t, "a.jsonl", trained, fitting.Spec{Rules: job.Rules, JSON: true, Label: &job.Label{Column: "rent"}})
+	padding := strings.Repeat(`{"house":{"age":3},"v":[1,2],"note":"`+strings.Repeat("x", 4000)+`"}`+"\n", 300)
+	for second, lacking := range map[string]string{
+		`{"sqm":70,"house":{"age":8},"v":[1,2]}`:                              "size",
+		`{"size":70,"house":{"years":8},"v":[1,2]}` + "\n" + `{"house":null}`: "house.age",
+		`{"size":70,"house":{"age":8},"w":[1,2]}`:                             "v.0",
+		`{"Size":70,"house":{"age":8},"v":[1,2]}`:                             "",
+		`{"size":null,"house":null,"v":null}`:                                 "",
+		padding:                                                               "size",
+		padding + line:                                                        "",
+		"":                                                                    "",
+	} {
+		path := write(t, "a.jsonl", `{"size":50,"house":{"age":3},"v":[1,2],"pool":0}`+"\n", "b.jsonl", second)
+		source := Source{Path: job.Location(path), Format: "jsonl", Unlabeled: true,
+			Fitted: &FittedInput{Transform: m.Transform, Columns: m.Columns}}
+		got := outcome(t, source)
+		if strings.Contains(got, fmt.Sprintf("b.jsonl: no line has the field %q", lacking)) != (lacking != "") ||
+			lacking == "" && strings.Contains(got, ".jsonl") {
+			t.Errorf("%.60s: %.300s", second, got)
 		}
 	}
 }

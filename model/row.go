@@ -17,7 +17,7 @@ type Row interface{ isRow() }
 // pointers to them. nil and NaN are missing values. A map[string]any has nested fields, such as user.age,
 // a slice of numbers is a vector, and a []string has the tags of a text field. A list of ids for a custom model is a
 // slice of strings or integers.
-// All of [Model.Fields] must be there, except the exposure. Others are ignored.
+// All of [Model.Fields] must be there. Others are ignored. To predict a rate, set the exposure to 1.
 type Fields map[string]any
 
 // Sparse is a row of numbered features. The ids are those of the training data, in any order. Ids that the

@@ -16,7 +16,7 @@ import (
 // that it replaces.
 type inputContract struct {
 	order       []string // the fields that positional values stand for
-	required    int      // how many of these fields a row must have; the exposure may follow them
+	required    int      // how many of these fields make features; the exposure may follow them
 	width       int      // the length of a sparse row that is sent as a full list, with its zeros
 	fileColumns []string
 	sent        map[string]feature.Input // the fields that clients send, without their lists of known categories
@@ -33,10 +33,10 @@ func newInputContract(inputs []feature.Input, columns int, fileColumns []string)
 	c := inputContract{width: columns, fileColumns: fileColumns, sent: map[string]feature.Input{},
 		added: map[string]bool{}}
 	for _, in := range inputs {
-		if !in.Optional {
+		if in.MakesFeatures() {
 			c.required++
 		}
-		if !in.Optional || in.Exposure {
+		if !in.Optional {
 			in.Known = nil
 			c.order, c.sent[in.Name] = append(c.order, in.Name), in
 		}
@@ -94,8 +94,8 @@ func (m *Model) checkInputs(old *Model) (added []feature.Input, err error) {
 	for _, in := range m.Inputs {
 		sent, isSent := old.sent[in.Name]
 		switch {
-		case in.Optional:
-		case isSent && !sent.Optional && !old.added[in.Name]:
+		case !in.MakesFeatures():
+		case isSent && sent.MakesFeatures() && !old.added[in.Name]:
 			hasOldField = true
 		case m.transform == nil || m.Sparse || m.transform.RefusesMissing(in.Name):
 			return nil, fmt.Errorf("it requires the field %q, which the served model does not, and cannot take a "+

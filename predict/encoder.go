@@ -90,7 +90,7 @@ func newRows(s *Schema) *RowEncoder {
 	return r
 }
 
-// bind returns the feature transform for rows that have the given inputs, which may be a subset of the model's.
+// bind returns the feature transform for rows that have the given inputs: all of the model's, or none for sparse rows.
 func (s *Schema) bind(inputs []feature.Input) *feature.Applier {
 	names := buffer.Map(inputs, func(in feature.Input) string { return in.Name })
 	a, err := s.transform.BindUnlabeled(names)

@@ -22,19 +22,13 @@ type fieldBuffer struct {
 	// lacking counts, for each input, the rows that have not set it.
 	lacking []int
 	batch   table.Batch
-	// whole is the transform for rows with all inputs. unexposed is the transform for rows without the exposure column,
-	// and is nil if the model has no exposure.
-	whole, unexposed *feature.Applier
 }
 
 func (r *RowEncoder) prepareFields() {
 	f, inputs := &r.fields, r.schema.Inputs
-	f.cells, f.last, f.whole = make([]table.Column, len(inputs)), make([]int, len(inputs)), r.schema.bind(inputs)
+	f.cells, f.last = make([]table.Column, len(inputs)), make([]int, len(inputs))
 	f.lacking, f.spellings = make([]int, len(inputs)), make([]int, len(inputs))
-	if n := len(inputs) - 1; inputs[n].Exposure {
-		f.unexposed = r.schema.bind(inputs[:n])
-	}
-	r.applier = f.whole
+	r.applier = r.schema.bind(inputs)
 }
 
 func (r *RowEncoder) setField(sent []byte, c Cell) {
@@ -119,12 +113,14 @@ func (r *RowEncoder) put(i int, c Cell) {
 
 func (r *RowEncoder) endFields() {
 	f, s := &r.fields, r.schema
-	if r.added > 0 && (r.added < s.required || r.added > len(s.order)) {
+	if r.added > 0 && r.added != len(s.order) {
 		r.Reject("it has %d positional values, but the model expects %d: use field names, or pass %.400s",
-			r.added, s.required, strings.Join(s.order[:s.required], ", "))
+			r.added, len(s.order), strings.Join(s.order, ", "))
 	}
 	for i, last := range f.last {
-		if last <= r.count {
+		if last <= r.count && s.Inputs[i].Exposure {
+			r.Reject("it has no field %q, which is the exposure: add it (%s)", s.Inputs[i].Name, feature.RatesHint)
+		} else if last <= r.count {
 			r.put(i, Cell{Missing: true})
 			f.lacking[i]++
 		} else if f.spellings[i] > 1 {
@@ -132,17 +128,6 @@ func (r *RowEncoder) endFields() {
 				s.Inputs[i].Name)
 		}
 	}
-	if f.unexposed == nil {
-		return
-	}
-	applier, exposure := f.whole, len(f.last)-1
-	if f.last[exposure] <= r.count {
-		applier = f.unexposed
-	}
-	if r.count > 0 && applier != r.applier {
-		r.Reject("only some rows have the exposure %q: set it in all rows or in none", s.Inputs[exposure].Name)
-	}
-	r.applier = applier
 }
 
 func (r *RowEncoder) makeFields() table.BadRows {

@@ -10,7 +10,7 @@ import (
 // Contract is what the clients of a model with named fields rely on, in a form that outlasts the process.
 // docs/formats/contract.md describes its JSON.
 type Contract struct {
-	Fields      []ContractField `json:"fields"`                 // those that are not optional, in their positional order
+	Fields      []ContractField `json:"fields"`                 // those that make features, in their positional order
 	FileColumns []string        `json:"file_columns,omitempty"` // as in Schema.FileColumns
 }
 

@@ -115,7 +115,7 @@ func (r *run) inherit(ctx context.Context, given *job.Job, task survey.Task) (in
 		return in, err
 	}
 	for _, input := range t.Inputs() {
-		if !input.Optional {
+		if input.MakesFeatures() {
 			in.columns = append(in.columns, input.Name)
 		}
 		// The features keep their notations anyway, but a split by time needs the order of day and month too.

@@ -143,7 +143,7 @@ func (v *version) inputTensors() (tensors []tensor) {
 		if isList {
 			t.Shape = append(t.Shape, -1)
 		}
-		if !in.Optional || in.Exposure || v.Output == predict.Items {
+		if !in.Optional || v.Output == predict.Items {
 			tensors = append(tensors, t)
 		}
 	}

@@ -13,7 +13,7 @@ per line:
 
   logistic       the probability of the positive class
   linear         the predicted value
-  poisson        the expected count for the row's exposure, or for 1 without an exposure column
+  poisson        the expected count for the row's exposure; set that to 1 for a rate
   gamma, tweedie the expected amount, likewise
   quantile       the quantile of the label
   hinge          the predicted class

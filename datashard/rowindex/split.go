@@ -50,7 +50,6 @@ type Scan struct {
 	Quotes     csv.Quotes       `json:",omitempty"` // how its csv cells are quoted
 	Filter     rowfilter.Counts `json:",omitzero"`  // what data.where has left out
 	Repeats    csv.Repeats      `json:",omitzero"`  // its lines count within the split
-	Gaps       csv.Gaps         `json:",omitzero"`  // likewise
 	// Again says that its file has to be scanned again, as one split and with the dataset's separator.
 	Again bool `json:",omitempty"`
 

@@ -155,7 +155,6 @@ func (t *textScan) add(c *Chunk, quoted bool) error {
 	s.ZeroID = s.ZeroID || c.peek.Zeros > 0
 	s.ZeroRows += c.peek.Zeros
 	s.Repeats.Add(c.csv.Repeats, s.Lines)
-	s.Gaps.Add(c.csv.Gaps, int64(len(c.at.Starts)), s.Lines)
 	s.Lines += int64(c.at.Total)
 	s.Rows += int64(len(c.at.Starts))
 	s.Unlabelled += c.unlabelled

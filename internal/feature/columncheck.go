@@ -71,6 +71,14 @@ func (c *ColumnChecker) needs(feature, column string) {
 	}
 }
 
+// needsExposure records a fault if the data lacks the column of data.exposure, which is empty if there is none.
+func (c *ColumnChecker) needsExposure(column string) {
+	if column != "" && !c.Index.Has(column) {
+		c.Fault("data.exposure", "no column %q, to which the predictions are proportional: add it (%s); %s",
+			column, RatesHint, Suggest(column, c.Columns))
+	}
+}
+
 // checkInputs records a fault for each input of a fitted model that the data lacks. checkVectors covers the vectors.
 func (c *ColumnChecker) checkInputs(r *Config) {
 	for _, in := range r.Inputs {

@@ -18,7 +18,7 @@ type Input struct {
 	Type string `json:"type"`
 	// Written is the notation of formatted numbers, or the order of day and month, if the column needs one.
 	Written cell.Reading `json:"written,omitempty"`
-	// Optional says that rows need not have the column: it is the exposure, or is only checked.
+	// Optional says that rows need not have the column: it is only checked.
 	Optional bool `json:"optional,omitempty"`
 	// Rare says that all rows of JSON may lack the field: most of the training data did.
 	Rare bool `json:"-"`
@@ -28,11 +28,17 @@ type Input struct {
 	Known []string `json:"-"`
 }
 
+// MakesFeatures reports whether the input is neither the exposure nor only checked.
+func (in *Input) MakesFeatures() bool { return !in.Optional && !in.Exposure }
+
+// RatesHint tells a user whose rows lack the exposure how to do without one.
+const RatesHint = "to predict rates, set it to 1"
+
 // KnownExamples is the most categories that an Input lists.
 const KnownExamples = 20
 
-// Inputs returns the columns that BindUnlabeled looks for, in the order of the features. Optional ones
-// follow, and the exposure is the last of them. There are none where rows are sparse.
+// Inputs returns the columns that BindUnlabeled looks for, in the order of the features. The exposure
+// follows, and then the optional ones. There are none where rows are sparse.
 func (t *Transform) Inputs() (inputs []Input) {
 	if t.def.Sparse {
 		return nil
@@ -74,12 +80,12 @@ func (t *Transform) Inputs() (inputs []Input) {
 	add(Input{Name: r.User, Type: "category"})
 	add(Input{Name: r.Item, Type: "category"})
 	add(Input{Name: r.Offset, Type: "number"})
+	add(Input{Name: r.Exposure, Type: "number", Exposure: true})
 	for _, rule := range r.Ranges {
-		if c := rule.Column; c != r.Exposure && c != r.Weight && c != r.LabelColumn() {
+		if c := rule.Column; c != r.Weight && c != r.LabelColumn() {
 			add(Input{Name: c, Type: "number", Optional: true})
 		}
 	}
-	add(Input{Name: r.Exposure, Type: "number", Optional: true, Exposure: true})
 	return inputs
 }
 
@@ -116,13 +122,13 @@ func (t *Transform) HasOpenValues() bool {
 	return slices.ContainsFunc(t.Inputs(), func(in Input) bool { return in.Type != "number" })
 }
 
-// FeatureInputs returns the names of the Inputs that are not optional. t may be nil.
+// FeatureInputs returns the names of the Inputs that make features. t may be nil.
 func (t *Transform) FeatureInputs() (names []string) {
 	if t == nil {
 		return nil
 	}
 	for _, in := range t.Inputs() {
-		if !in.Optional {
+		if in.MakesFeatures() {
 			names = append(names, in.Name)
 		}
 	}

@@ -72,7 +72,7 @@ func (v *InputValues) Reset() {
 func (a *Applier) NewInputValues() (all []InputValues) {
 	columns, features := table.NewIndex(a.binding.Names), a.t.def.DictionaryFeatures()
 	for _, in := range a.t.Inputs() {
-		if in.Optional {
+		if !in.MakesFeatures() {
 			continue
 		}
 		v := InputValues{Name: in.Name, Type: in.Type, Vector: a.t.WholeVector(in.Name),

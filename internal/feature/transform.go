@@ -53,7 +53,7 @@ func (t *Transform) Features() int { return max(len(t.def.States), t.def.Config.
 func (t *Transform) Classes() []string { return t.def.Classes }
 
 // Bind returns an Applier for a dataset with the given columns, in any order. The dataset may lack the columns of
-// label, weight, exposure and quality checks. Rows then have the label 0, and no weight or exposure.
+// label, weight and quality checks. Rows then have the label 0, and no weight.
 func (t *Transform) Bind(columns []string) (*Applier, error) {
 	return t.bindTo(t.def.Config, columns)
 }
@@ -97,6 +97,7 @@ func (t *Transform) bindTo(r Config, columns []string) (*Applier, error) {
 		c.Has("data.item", r.Item)
 	}
 	c.needs(r.offsetName(), r.Offset)
+	c.needsExposure(r.Exposure)
 	for _, name := range r.Text {
 		c.needs("text", name)
 	}

@@ -273,7 +273,7 @@ func (e *Evaluator) checkData(m *subject) error {
 	if set.Schema().Sparse() {
 		return nil
 	}
-	label, weight, exposure := set.Transform().Targets()
+	label, weight, _ := set.Transform().Targets()
 	lacks := func(name string) bool { return name != "" && !slices.Contains(set.Schema().Columns(), name) }
 	if lacks(label) && e.options.Predictions != "" {
 		return param.Errorf(param.Invalid, "has no column %s: give the labels under that name", table.Quote(label))
@@ -283,9 +283,6 @@ func (e *Evaluator) checkData(m *subject) error {
 	}
 	if lacks(weight) && labeled && m == e.models[0] {
 		e.warn("no_weight", "the data has no column %s, which is the sample weight in the training data: all rows have weight 1", table.Quote(weight))
-	}
-	if lacks(exposure) {
-		e.warn("no_exposure", "the data has no column %s, which is the exposure in the training data: all rows have exposure 1", table.Quote(exposure))
 	}
 	return nil
 }

@@ -278,7 +278,6 @@ func TestCountsAndQuantiles(t *testing.T) {
 	rates, _ := train(t, path, plain+", exposure: w", "kind: poisson")
 	perUnit := all.scored(t, rates, path).with(func(_ int, e *example) { e.y, e.score = e.y/e.w, e.score/e.w })
 	wantLift(t, run(t, rates, path, options{}).Lift, perUnit)
-	wantWarnings(t, run(t, rates, write(t, "rows.csv", "x,z,y\n1,1,1\n"), options{}), "no_exposure")
 
 	// The other model is measured by the loss of the first.
 	gamma, _ := train(t, path, plain, "kind: gamma")

@@ -266,7 +266,8 @@ func (g Gate) commonInputs() ([]feature.Input, error) {
 	if split := g.Candidate.Job.Data.Split; split.ByTime() {
 		delete(isRead, split.Time)
 	}
-	return slices.DeleteFunc(other.Inputs(), func(in feature.Input) bool { return in.Optional || !isRead[in.Name] }), nil
+	isLeftOut := func(in feature.Input) bool { return !in.MakesFeatures() || !isRead[in.Name] }
+	return slices.DeleteFunc(other.Inputs(), isLeftOut), nil
 }
 
 // sampleNewRows returns a sample for each place of the new files. A file that has grown is new as a whole, so there is

@@ -106,7 +106,7 @@ func unsupported(t *feature.Transform) (reasons []string) {
 	}
 	for _, in := range t.Inputs() {
 		switch column := "column " + strconv.Quote(in.Name); {
-		case in.Optional && !in.Exposure:
+		case in.Optional:
 		case in.Type == "time":
 			reasons = append(reasons, column+" has datetimes")
 		case in.Written.IsFormattedNumber():

@@ -37,9 +37,6 @@ type Notes struct {
 
 	Swapped      int64       `json:",omitempty"` // bad rows with a date that is valid in the other order of day and month
 	FirstSwapped plan.BadRow `json:",omitzero"`
-
-	Skipped      int64  `json:",omitempty"` // lines with only separators
-	FirstSkipped string `json:",omitempty"`
 }
 
 // HugeFactor is by how much a prediction must exceed all training labels to be counted.
@@ -47,7 +44,7 @@ const HugeFactor = 2
 
 // NotesOf returns the notes of a batch that the transform t of a model has made.
 func NotesOf(m *artifact.Model, t *feature.Transform, b *Batch) Notes {
-	n := Notes{Bad: int64(len(b.Bad)), Blank: b.Blank, FirstBlank: b.FirstBlank, Skipped: b.Skipped, FirstSkipped: b.FirstSkipped}
+	n := Notes{Bad: int64(len(b.Bad)), Blank: b.Blank, FirstBlank: b.FirstBlank}
 	if n.Bad > 0 {
 		n.FirstBad = b.Bad[0]
 	}
@@ -94,7 +91,6 @@ func (n *Notes) Add(next Notes) {
 	n.Swapped, n.Huge = n.Swapped+next.Swapped, n.Huge+next.Huge
 	n.Lacking, n.Unreadable = addCounts(n.Lacking, next.Lacking), addCounts(n.Unreadable, next.Unreadable)
 	n.Bad, n.Blank, n.Empty, n.Unknown = n.Bad+next.Bad, n.Blank+next.Blank, n.Empty+next.Empty, n.Unknown+next.Unknown
-	n.Skipped, n.FirstSkipped = n.Skipped+next.Skipped, cmp.Or(n.FirstSkipped, next.FirstSkipped)
 	for i, count := range next.Unseen {
 		if i == len(n.Unseen) {
 			n.Unseen = append(n.Unseen, 0)
@@ -155,10 +151,6 @@ func (d *Dataset) Warnings(n Notes) []string {
 	if first := n.FirstBlank; n.Blank > 0 {
 		lines = append(lines, fmt.Sprintf("rows with no value in any input column of the model were predicted from missing values only: %d, the first at %s:%d (%s): delete any lines that hold units",
 			n.Blank, first.File, first.Line, table.Quote(strings.TrimSpace(first.Excerpt))))
-	}
-	if n.Skipped > 0 {
-		lines = append(lines, fmt.Sprintf("lines with only separators are not rows and have no line in the output: %d, the first at %s: "+
-			"if they are rows of missing values, add an id column", n.Skipped, n.FirstSkipped))
 	}
 	if names := d.emptyInputs(n); names != nil {
 		lines = append(lines, fmt.Sprintf("these columns are empty in every row, unlike in the training data, so the "+

@@ -8,7 +8,7 @@ from numpy.testing import assert_allclose
 from sklearn.linear_model import QuantileRegressor
 from sklearn.metrics import mean_pinball_loss, mean_poisson_deviance
 
-from parley import Regressor
+from parley import InputError, Regressor
 
 
 @pytest.fixture
@@ -47,3 +47,22 @@ def test_exposure_selects_the_poisson_loss(claims, kind):
     predicted = fitted.predict(X)
     assert_allclose(fitted.predict(X.assign(e=2 * X["e"])), 2 * predicted, rtol=1e-4)
     assert mean_poisson_deviance(y, predicted) < 0.8 * mean_poisson_deviance(y, X["e"] * y.sum() / X["e"].sum())
+
+
+def test_prediction_needs_the_exposure(claims):
+    X, y = claims
+    fitted = Regressor("poisson", exposure="e").fit(X, y)
+    assert_allclose(fitted.predict(X.assign(e=1)) * X["e"], fitted.predict(X), rtol=1e-5)
+    with pytest.raises(InputError, match="to predict rates, set it to 1"):
+        fitted.model_.predict(X.drop(columns="e"))
+
+
+def test_path_in_another_encoding(claims):
+    X, y = claims
+    X = X.assign(city=X["city"].map({"a": "東京", "b": "大阪"}), y=y)
+    model = Regressor("linear").fit(X.drop(columns="y"), X["y"]).model_
+    X.to_csv("new.csv", index=False, encoding="cp932")
+    assert_allclose(model.predict("new.csv", encoding="cp932"), model.predict(X), rtol=1e-5)
+    assert len(model.predict_table("new.csv", keep="city", encoding="cp932")) == len(X)
+    with pytest.raises(InputError, match="encoding is for a path"):
+        model.predict(X, encoding="cp932")

@@ -294,16 +294,22 @@ func TestPredictHinge(t *testing.T) {
 	}
 }
 
-// TestPredictPoisson: a prediction is the mean of the row's exposure where the rows
-// have it, and the rate where they have not.
+// TestPredictPoisson: a prediction is the mean of the row's exposure, which the rows must have. 1 gives the rate.
 func TestPredictPoisson(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	p.write("job.yaml", "data: {train: {path: t.csv}, label: {column: y}, exposure: {column: e}}\nmodel: {kind: poisson}\noutput: out\n")
 	p.write("t.csv", "y,n,e\n"+strings.Repeat("0,1,0.5\n1,3,2\n0,1,1\n2,3,1.5\n", 20))
-	p.write("bare.csv", "n\n1\n3\n1\n3\n")
+	p.write("bare.csv", "n,y\n1,0\n3,1\n")
+	p.write("ones.csv", "n,e\n1,1\n3,1\n1,1\n3,1\n")
 	p.ok("train", "job.yaml")
-	means, rates := numbers(t, p.ok("predict", "out", "t.csv")), numbers(t, p.ok("predict", "out", "bare.csv"))
+	for _, command := range []string{"predict", "evaluate"} {
+		o := p.run(command, "out", "bare.csv")
+		if o.code != exitUsage || !strings.Contains(o.stderr, `bare.csv: data.exposure: no column "e"`) {
+			t.Errorf("%s without the exposure: exit code %d, %s", command, o.code, o.stderr)
+		}
+	}
+	means, rates := numbers(t, p.ok("predict", "out", "t.csv")), numbers(t, p.ok("predict", "out", "ones.csv"))
 	for i, e := range []float64{0.5, 2, 1, 1.5} {
 		if math.Abs(means[i]-e*rates[i]) > 1e-6*means[i] {
 			t.Errorf("row %d: mean %v of exposure %v, and the rate is %v", i+1, means[i], e, rates[i])

@@ -85,23 +85,19 @@ func TestSummary(t *testing.T) {
 	}
 }
 
-// TestLinesOfSeparators: pandas writes a row of missing values like that, and predictions would silently be out of line.
+// TestLinesOfSeparators: pandas writes a row of missing values like that, so it gets a prediction.
 func TestLinesOfSeparators(t *testing.T) {
 	t.Parallel()
 	p := glmPlace(t)
 	p.ok("train", "glm.yaml")
-	for rows, want := range map[string]string{"a,1\r\n\r\nb,2\r\n,\r\n,\r\n": "2, the first at new.csv:5", "a,1\n\nb,2\n": ""} {
-		p.write("new.csv", "group,other\n"+rows)
-		o := p.run("predict", "out", "new.csv")
-		if o.code != exitDone || strings.Count(o.stdout, "\n") != 2 || strings.Contains(o.stderr, "only separators") != (want != "") ||
-			!strings.Contains(strings.ReplaceAll(o.stderr, p.path("new.csv"), "new.csv"), want) {
-			t.Errorf("%q: exit code %d, %q, want %q in %q", rows, o.code, o.stdout, want, o.stderr)
-		}
+	p.write("new.csv", "group,other\na,1\n,\n\nb,2\r\n,\r\n")
+	lines := strings.Fields(p.ok("predict", "out", "new.csv"))
+	if len(lines) != 4 || lines[1] != lines[3] {
+		t.Errorf("predictions %q", lines)
 	}
-	p.write("new.csv", "group,other\na,1\n,\nb,2\n")
-	p.refused(exitUsage, "new.csv:3: the line has only separators, so it is no row, and the later predictions would be out of "+
-		"line: delete it, or if it is a row of missing values, add a column such as an id", "predict", "out", "new.csv")
-	p.ok("predict", "out", "new.csv", "--keep", "group")
+	if kept := p.ok("predict", "out", "new.csv", "--keep", "group"); strings.Count(kept, "\n") != 5 {
+		t.Errorf("with --keep: %q", kept)
+	}
 }
 
 func TestGLMErrors(t *testing.T) {

@@ -174,16 +174,19 @@ func TestServeTopics(t *testing.T) {
 	sameText(t, `{"predictions":[[]]}`+"\n", invoke(t, server, 200, `{"instances":["unknown"],"params":{"similar":true}}`))
 }
 
-// TestServeSpellings: a number of JSON has a decimal point, also if the training data had commas. The exposure may be left out.
+// TestServeSpellings: a number of JSON has a decimal point, also if the training data had commas.
+// The exposure is required.
 func TestServeSpellings(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	p.write("train.csv", "label;x;years\n"+strings.Repeat("1;0,5;1\n3;1,75;2\n", 20))
-	p.write("new.jsonl", `{"x":1.125}`+"\n"+`{"x":"1,125"}`+"\n")
+	p.write("new.jsonl", `{"x":1.125,"years":1}`+"\n"+`{"x":"1,125","years":1}`+"\n")
 	p.ok("train", "job.yaml", "data.train.path=train.csv", "model.kind=poisson", "data.exposure.column=years")
 	server, want := p.serve("out", "--max-body", "10KiB"), p.ok("predict", "out", "new.jsonl")
 	sameText(t, strings.Fields(want)[0], strings.Fields(want)[1])
-	sameText(t, want, invoke(t, server, 200, `[{"x":1.125},{"x":"1,125"}]`, "Accept", "text/csv"))
+	sameText(t, want, invoke(t, server, 200, `[{"x":1.125,"years":1},{"x":"1,125","years":1}]`, "Accept", "text/csv"))
+	invoke(t, server, 400, `[{"x":1}]`)
+	invoke(t, server, 400, `[[1]]`)
 	invoke(t, server, 400, `[{"x":1},{"x":1,"years":2}]`)
 
 	p.write("long.csv", "x,y\n"+strings.Repeat("1,1\n", 5000))

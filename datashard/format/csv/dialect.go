@@ -24,4 +24,7 @@ type Dialect struct {
 	Latin bool
 	// Comments says that lines which begin with "# " are no records. Only tables with spaces have them.
 	Comments bool `json:",omitempty"`
+	// EmptyRows says that a line with only separators is a row, as pandas writes one of missing values. Otherwise it is
+	// skipped, since spreadsheets write such lines below a table. It is never detected.
+	EmptyRows bool `json:",omitempty"`
 }

@@ -15,14 +15,11 @@ type Parser struct {
 	Want    []int // positions of the cells asked for, from 0: column i of a batch is cell Want[i]
 	// Named says that the column names come from the job instead of a header. It only changes error messages.
 	Named bool
-	// Skipped lists the lines of the last text that have commas but nothing else, by their numbers from 1.
-	Skipped []int
 	// Header is Layout.Header. The lines that repeat it are no rows, or bad rows if RejectsRepeats is set.
 	Header         *HeaderPattern
 	RejectsRepeats bool
-	// Repeats and Gaps are what the last call of Rows has found.
+	// Repeats is what the last call of Rows has found.
 	Repeats Repeats
-	Gaps    Gaps
 
 	// block buffers the end positions of the cells of unquoted records, column by column, until flush moves them to the
 	// batch. Filling one column for many records is twice as fast as filling one row for many columns, which are far
@@ -55,7 +52,7 @@ var byteOrderMark = []byte("\xEF\xBB\xBF")
 
 // Parse fills dst with a row for each record of text. Each record must end in a newline, except that an unclosed quote
 // may run to the end of the text. Parse stores the offsets of the rows in at, which may be nil. Lines of only spaces
-// and commas are skipped, unless there is a single column, whose cell is then missing.
+// and commas are skipped, unless there is a single column, whose cell is then missing, or EmptyRows is set.
 //
 // An empty cell without quotes is missing; "" is an empty string. Malformed rows are marked as bad with the codes
 // "columns", "quote", "binary" and "utf8", and a header in another order with "header".
@@ -70,7 +67,6 @@ func (p *Parser) Parse(dst *table.Batch, at *table.RowOffsets, text []byte) {
 	}
 	at.Reset()
 	line, quote := 1, p.text.quote
-	p.Skipped = p.Skipped[:0]
 	p.findRepeats()
 	for i := 0; i < len(text); {
 		if p.isComment(text, i) {
@@ -78,11 +74,7 @@ func (p *Parser) Parse(dst *table.Batch, at *table.RowOffsets, text []byte) {
 			continue
 		}
 		if first := text[i]; (first <= ' ' || first == p.Comma) && p.blank(text, i) {
-			end := find(text, i, '\n')
-			if bytes.IndexByte(text[i:end], p.Comma) >= 0 {
-				p.Skipped = append(p.Skipped, line)
-			}
-			i, line = end+1, line+1
+			i, line = find(text, i, '\n')+1, line+1
 			continue
 		}
 		end := find(text, i, '\n')
@@ -129,7 +121,14 @@ func (p *Parser) quote(text []byte, i int) int {
 
 // blank reports whether the line at text[i] is skipped because it has only spaces and commas.
 func (p *Parser) blank(text []byte, i int) bool {
-	return p.Columns != 1 && blank(text, i, p.Comma)
+	if p.Columns == 1 || !blank(text, i, p.Comma) {
+		return false
+	}
+	if !p.EmptyRows || p.Comma == Blanks {
+		return true
+	}
+	separators := bytes.Count(text[i:find(text, i, '\n')], []byte{p.Comma})
+	return separators == 0 || p.Comma == ' ' && separators != p.Columns-1
 }
 
 // begin sizes dst for the most valid rows that text can hold. Bad rows can be shorter, so they may need more room

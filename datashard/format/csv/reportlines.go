@@ -21,7 +21,7 @@ func (l *Layout) checkReportLines(text []byte, names []string, rows headSample, 
 		return param.Errorf(param.Invalid, "the first line, %s, looks like a title above the table: delete the "+
 			"lines above the header", table.Quote(strings.TrimRight(strings.Join(names, comma), comma)))
 	case rows.units():
-		return param.Errorf(param.Invalid, "the line below the header, which begins with %s, has text in columns that are otherwise numeric: if it holds units or a second header, delete it", table.Quote(rows[0].begin()))
+		return unitsError(rows[0])
 	}
 	// The pattern is slow, and all rows are parsed only if the last line matches it.
 	tail := bytes.TrimRight(text[max(l.Next, len(text)-4096):], " \r\n"+string(l.Comma))

@@ -31,7 +31,6 @@ func (p *Parser) Rows(at *table.RowOffsets, text []byte) {
 	mustEnd(text)
 	at.Reset()
 	p.Repeats = Repeats{}
-	p.Gaps = Gaps{}
 	p.findRepeats()
 	line, quote := 1, p.quote(text, 0)
 	for i := 0; i < len(text); {
@@ -46,13 +45,9 @@ func (p *Parser) Rows(at *table.RowOffsets, text []byte) {
 		first := text[i]
 		if repeat != sameOrder && (first > '#' && first != p.Comma || !p.blank(text, i) && !p.isComment(text, i)) {
 			at.Add(i, line)
-		} else if p.Gaps.First == 0 && p.blank(text, i) && bytes.IndexByte(text[i:next], p.Comma) >= 0 {
-			p.Gaps.First = int64(line)
 		}
 		i, line = next, line+lines
 	}
-	rows := len(at.Lines)
-	p.Gaps.Followed = p.Gaps.First > 0 && rows > 0 && int64(at.Lines[rows-1]) > p.Gaps.First
 	at.Total = line - 1
 }
 

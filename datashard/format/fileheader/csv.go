@@ -20,7 +20,13 @@ import (
 
 // readLayout reads the header of a csv or tsv file.
 func (hr *Reader) readLayout(f *rawfile.File, h *Header, head []byte, separator byte) error {
-	l, doubt, err := hr.LayoutOf(CSVHead{rawfile.EndLine(head), int64(len(head)) < f.Size-f.Begin, separator})
+	text := CSVHead{rawfile.EndLine(head), int64(len(head)) < f.Size-f.Begin, separator}
+	l, doubt, err := hr.LayoutOf(text)
+	if p := hr.Policy; err == nil && p.Fitted != nil && p.Unlabeled && !p.Evaluation {
+		// Predictions are matched to the rows by position, so a line is a row exactly if other programs take it for one.
+		l.EmptyRows = true
+		err = l.CheckUnits(text.Text, text.Cut, hr.isMissing)
+	}
 	if err != nil && h.Colons {
 		return fmt.Errorf(`%w; its cells are separated by "::", and such MovieLens files have no header: for ratings.dat, set columns: [user, item, rating, timestamp]`, err)
 	}
@@ -52,6 +58,12 @@ func (hr *Reader) readLayout(f *rawfile.File, h *Header, head []byte, separator 
 	}
 	hr.measureCSV(h, head[min(l.Next, len(head)):])
 	return nil
+}
+
+// isMissing reports whether the model takes a text for a missing value.
+func (hr *Reader) isMissing(text []byte) bool {
+	t := hr.Policy.Transform()
+	return t != nil && slices.Contains(t.CellRules().Markers, string(text))
 }
 
 // dropColumns removes unselected columns, and pandas index columns that the job does not name. It returns their kinds.
