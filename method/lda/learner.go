@@ -15,6 +15,7 @@ import (
 type Learner struct {
 	*Model
 	job      *job.Job
+	rows     int64
 	terms    int64
 	perEpoch int64
 	// heldShare is the fraction of the documents that are held out, to learn the priors and to detect convergence.
@@ -34,8 +35,8 @@ const initialEta = 0.01
 // NewLearner returns the model for a job with the given numbers of rows, terms and rounds per epoch.
 func NewLearner(j *job.Job, rows, terms, perEpoch int64) *Learner {
 	const heldRows = 2000 // hold out about this many documents at most
-	l := &Learner{Model: New(j.Model.Topics), job: j, terms: terms, perEpoch: perEpoch, heldShare: min(1.0/32, heldRows/float64(rows)),
-		memories: make(chan *sparseBatch, runtime.GOMAXPROCS(0))}
+	l := &Learner{Model: New(j.Model.Topics), job: j, rows: rows, terms: terms, perEpoch: perEpoch,
+		heldShare: min(1.0/32, heldRows/float64(rows)), memories: make(chan *sparseBatch, runtime.GOMAXPROCS(0))}
 	for range cap(l.memories) {
 		l.memories <- &sparseBatch{topics: l.topics}
 	}
@@ -97,7 +98,7 @@ func (l *Learner) Learn(b *batch.Block, state []float32) (change []float32, loss
 		copy(state[at:], part)
 		clear(part)
 	}
-	return state, s.finish(tail, b.Rows())
+	return state, l.finish(s, tail, b.Rows())
 }
 
 // atLeast returns *buffer, after replacing it by a larger, zeroed one if it has fewer than n elements.
@@ -145,10 +146,9 @@ func (l *Learner) learnBatch(s *step, b *batch.Block, tail Tail) {
 	s.seed(toSeed, candidates)
 }
 
-// finish overwrites the tail with the batch's contribution to it. It returns the loss to report: the number of rows
-// times the log perplexity of this pass's held-out documents so far.
-func (s *step) finish(tail Tail, rows int) (loss float64) {
-	before := *tail.Progress
+// finish overwrites the tail with the batch's contribution to it, and returns the loss to report.
+func (l *Learner) finish(s *step, tail Tail, rows int) (loss float64) {
+	loss = l.reportedLoss(s, tail, float64(rows))
 	clear(tail.Alpha)
 	clear(tail.Progress[:])
 	*tail.Eta = 0
@@ -156,9 +156,19 @@ func (s *step) finish(tail Tail, rows int) (loss float64) {
 	for i, x := range s.stats {
 		tail.Progress[i] = float32(x)
 	}
-	// The previous pass's mean counts as one token, so that the loss is defined before the first held-out document.
-	loss = s.stats[HeldLoss] + float64(before[HeldLoss]) + float64(before[PreviousLoss])
-	return float64(rows) * loss / (s.stats[HeldTokens] + float64(before[HeldTokens]) + 1)
+	return loss
+}
+
+// reportedLoss returns the batch's part of a sum whose mean over the rows of a pass is the log perplexity of all
+// held-out documents. A running mean would not give that: it overweights the documents that happen to come first in a
+// pass, and a long one among them makes the curve jump. It serves only while the tokens of a pass are unknown.
+func (l *Learner) reportedLoss(s *step, tail Tail, rows float64) float64 {
+	p, loss, tokens := tail.Progress, s.stats[HeldLoss], s.stats[HeldTokens]
+	if all := float64(p[PassTokens]); all > 0 && !l.job.IsStream() {
+		return loss * float64(l.rows) / all
+	}
+	// The previous mean counts as one token, so that the loss is defined before the first held-out document.
+	return rows * (loss + float64(p[HeldLoss]) + float64(p[PreviousLoss])) / (tokens + float64(p[HeldTokens]) + 1)
 }
 
 // isHeld reports whether a document is held out. It decides by a hash of the document's terms, so the result is the

@@ -40,7 +40,7 @@ func (l *Learner) LearnPacked(b *batch.Block, offsets [][]uint32, pulled [][]flo
 	defer l.scratch.Put(s.document)
 	s.sparse, s.expected = x, x.expected
 	moves := l.learnAndReorganize(s, b, tail, pulled[last][size:2*size-WeightSums])
-	loss := s.finish(tail, b.Rows())
+	loss := l.finish(s, tail, b.Rows())
 	parts := x.contribution(offsets[:last], moves, pulled[last], allocate) // which also clears the expected counts
 	if x.malformed {
 		return nil, 0, param.Errorf(param.Invalid, "the pulled counts are malformed: they have more than %d topics", l.topics)

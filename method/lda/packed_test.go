@@ -83,3 +83,22 @@ func TestMalformedPullsAreRejected(t *testing.T) {
 		}
 	}
 }
+
+func TestReportedLossIsTheMeanOfAPassInAnyOrder(t *testing.T) {
+	l := NewLearner(&job.Job{Model: job.Model{Topics: 2}}, 200, 10, 2)
+	long, short := [2]float32{1500, 3000}, [2]float32{700, 100} // the loss and the tokens of the held-out documents
+	for _, batches := range [][][2]float32{{long, short}, {short, long}} {
+		tail, sum := TailOf(make([]float32, TailSize(2)), 2), 0.0
+		tail.Progress[PassTokens], tail.Progress[PreviousLoss] = 3100, 3
+		for _, held := range batches {
+			s := new(step)
+			s.stats[HeldLoss], s.stats[HeldTokens] = float64(held[0]), float64(held[1])
+			sum += l.reportedLoss(s, tail, 100)
+			tail.Progress[HeldLoss] += held[0]
+			tail.Progress[HeldTokens] += held[1]
+		}
+		if got, want := sum/200, 2200.0/3100; math.Abs(got-want) > 1e-9 {
+			t.Errorf("the batches %v report %v, want %v", batches, got, want)
+		}
+	}
+}

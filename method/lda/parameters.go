@@ -33,6 +33,10 @@ const (
 	Phase
 )
 
+// PassTokens indexes the held-out tokens of a whole pass in the servers' Progress, or 0 during the first pass. It
+// shares its place with a statistic that only contributions have.
+const PassTokens = AlphaUsed
+
 // The values of Progress[Phase].
 const (
 	Converging = iota

@@ -127,7 +127,8 @@ var methods = []Method{
 	{Name: "boosting", Rounds: 1, Exact: true, Replay: 0.25, RawRows: true, ReadsOnce: true, Validates: true, Loss: "training loss", LossMetric: "loss"}, // see job.ResolvedRun.Rounds
 	{Name: "lanczos", FinishesOnRequest: true, ValuesPerColumn: 4, Rounds: 3, Relays: true, AlignColumns: 256,
 		Loss: "largest residual", LossMetric: "residual", LossAtEnd: true, LossIsResidual: true},
-	{Name: "online_em", Loss: "log perplexity", LossMetric: "progressive_loss", StreamBatch: BatchGrowth{Min: 32, Divisor: 128}},
+	{Name: "online_em", Loss: "log perplexity", LossMetric: "progressive_loss", LossAtEnd: true,
+		StreamBatch: BatchGrowth{Min: 32, Divisor: 128}},
 	{Name: "als", Rounds: 3, RawRows: true, ReadsOnce: true, AlignColumns: 16, Loss: "training loss", LossMetric: "loss", LossHasPenalty: true},
 	// A chunk takes 42 MB, and holds the default 100 topics of 100,000 terms.
 	{Name: "hals", ValuesPerColumn: 4, Rounds: 1, ChunkKeys: 10 << 20, AlignColumns: 64, Loss: "training loss", LossMetric: "loss"},

@@ -179,7 +179,8 @@ func (m Method) advance(next, before, pushed lda.Tail, round int64) {
 	case withheld && pass > 0 && round >= m.minRounds() && model.Tolerance > 0 && float64(p[lda.PreviousLoss]-loss) < model.Tolerance:
 		p[lda.Phase] = lda.LastPass
 	}
-	p[lda.PreviousLoss], p[lda.HeldLoss], p[lda.HeldTokens] = loss, 0, 0
+	p[lda.PreviousLoss], p[lda.PassTokens] = loss, p[lda.HeldTokens]
+	p[lda.HeldLoss], p[lda.HeldTokens] = 0, 0
 }
 
 // minRounds returns the first round at which training may stop. The last topics need time after they are seeded.
