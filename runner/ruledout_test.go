@@ -35,12 +35,3 @@ func TestKeysThatRuleOutABetterModel(t *testing.T) {
 	f.equal("for a named model", f.warningOf(ofData("linear", "optimizer.kind=ftrl").forced(), code), "")
 	f.equal("for a key of linear models", f.warningOf(ofData("", "model.inference=true").forced(), code), "")
 }
-
-func TestTunedFMOnTwoClasses(t *testing.T) {
-	f := newFixture(t)
-	const code, rate = "squared_classes", "optimizer.rate=0.05"
-	f.equal("a job file warns", f.warningOf(ofJob("model.kind=fm", rate), code) != "", true)
-	f.equal("with its loss", f.warningOf(ofJob("model.kind=fm", "model.loss=squared", rate).forced(), code), "")
-	f.equal("a draft", f.warningOf(ofData("fm", rate), code), "")
-	f.equal("it names the loss", strings.Contains(read("runs/rows/job.yaml"), "loss: logistic"), true)
-}

@@ -270,12 +270,12 @@ func TestRecommenderRefits(t *testing.T) {
 	}))
 	f.write("job.yaml", "data: {train: rows.csv, user: user, item: item, holdout: 0.2, split: {time: at}}\n"+
 		"model: {kind: als, rank: 4}\noutput: out\n")
-	first := f.train(ofJob().into("first")).Report
+	first := f.train(ofJob("data.refit=false").into("first")).Report
 	if len(first.Warnings) != 1 || !strings.HasPrefix(first.Warnings[0].Message, "3 of 63 items have no vector") {
 		t.Errorf("without a refit, the warnings are %v", first.Warnings)
 	}
 
-	both := f.train(ofJob("data.refit=true")).Report
+	both := f.train(ofJob()).Report
 	f.equal("warnings", len(both.Warnings), 0)
 	f.equal("holdout", both.Metrics.Holdout, first.Metrics.Holdout)
 	l2 := func(r *artifact.Report) float64 {

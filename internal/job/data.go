@@ -7,8 +7,8 @@ type Data struct {
 	// Holdout selects rows by their position, so they are the same in every run.
 	Holdout float64 `json:"holdout,omitempty" jsonschema:"exclusiveMinimum=0,exclusiveMaximum=1" jsonschema_description:"Fraction of the training rows held out for validation; cannot be used with test."`
 	Fold    int     `json:"fold,omitempty" jsonschema:"minimum=0,default=0" jsonschema_description:"Cross-validation fold to hold out, from 0 to 1/holdout - 1."`
-	Refit   bool    `json:"refit,omitempty" jsonschema:"default=false" jsonschema_description:"Trains the saved model on all rows, after a first fit has been measured on the holdout; no effect without a holdout."`
-	Split   *Split  `json:"split,omitempty" jsonschema_description:"Holds out rows by time, by group or with their copies, instead of at random."`
+	Refit   bool    `json:"refit,omitempty" jsonschema_description:"Trains the saved model on all rows, after a first fit has been measured on the holdout; no effect without a holdout. By default true for als, and for fm and wide_deep with a holdout by time, unless fold is set."`
+	Split   *Split  `json:"split,omitempty" jsonschema_description:"Holds out rows by time, by group or with their copies, instead of at random. The value random also has gbdt choose its number of trees on random rows, and not on the latest ones."`
 	// NegativeRate is 0 or 1 if nothing was downsampled.
 	NegativeRate float64 `json:"negative_rate,omitempty" jsonschema:"minimum=1e-9,maximum=1" jsonschema_description:"Rate at which the negative rows were downsampled; predicted probabilities are corrected for it."`
 	// Hash is nil for no hashing, except that the format vw then has 18 bits.

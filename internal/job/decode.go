@@ -48,6 +48,9 @@ func (d *decoder) mapping(path string, n *yamlNode, v reflect.Value) {
 		case f.typ == reflect.TypeFor[*Checkpoint]() && e.value.shape == scalar && e.value.text == off:
 			every := mappingEntry{"every", e.at, e.value} // checkpoint: off is short for {every: off}
 			d.value(p, &yamlNode{at: e.value.at, shape: mapping, entries: []mappingEntry{every}}, v.FieldByIndex(f.index), f.rule)
+		case f.typ == splitType && e.value.shape == scalar && e.value.text == randomSplit:
+			v.Addr().Interface().(*Data).NoSplit = true
+			delete(d.at, p) // the key has its default otherwise
 		case e.value.shape == list && takesColumnList(p):
 			d.columnList(p, e.value, v.FieldByIndex(f.index), v.Addr().Interface().(*Feature))
 		default:

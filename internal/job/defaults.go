@@ -27,6 +27,9 @@ func (d *decoder) applyDefaults(j *Job) {
 	d.defaultTextTolerance(j)
 	d.defaultRun(j)
 	d.defaultStream(j)
+	d.defaultRefit(j)
+	// Only trees would choose other rows, so it makes no other job of the remaining kinds.
+	j.Data.NoSplit = j.Data.NoSplit && j.Data.Split == nil && j.Method().Validates
 }
 
 // defaultData detects the formats, and applies the defaults that depend on them.

@@ -29,9 +29,6 @@ func Given(overrides []string) (*Job, error) {
 	if j.Data.Text != nil && !r.given("data.text.field") {
 		j.Data.Text.Field = nil
 	}
-	j.Data.NoSplit = j.Data.Split == nil && slices.ContainsFunc(r.textSource.overrides, func(override string) bool {
-		return override == "data.split=null" || override == "data.split=~"
-	})
 	return j, r.err()
 }
 

@@ -49,8 +49,8 @@ func (d *decoder) tunesOptimizer() bool {
 
 // AutoLossOptions constrains the loss that is inferred for a factorization machine.
 type AutoLossOptions struct {
-	// Squared says that numeric labels must get the squared loss, because the job sets a learning rate, a penalty or a
-	// stopping rule whose meaning depends on the loss.
+	// Squared says that the job has a learning rate, a penalty or a stopping rule, for which releases up to 0.7.0 gave
+	// all numeric labels the squared loss. Of new jobs only streams have it, since they may continue such a one.
 	Squared bool `json:"squared,omitempty"`
 	// Rate says that optimizer.rate is the default.
 	Rate bool `json:"rate,omitempty"`
@@ -62,10 +62,7 @@ func (*FMOptions) applyDefaults(d *decoder, j *Job) {
 	m, regularized := &j.Model, d.givenAny(regularizationKeys...)
 	named, tuned := d.given("optimizer.kind"), regularized || d.tunesOptimizer()
 	if !d.namesLoss(j) && (!d.given("run.stop.metric") || m.Init != "") {
-		// A mini-batch optimizer that is only named gets a rate that suits any loss, except in a stream.
-		adapts := !j.Method().FullBatch() && !j.IsStream()
-		squared := regularized || (tuned || named && !adapts) && !j.Optimizer.Stagewise()
-		m.OpenLoss = &AutoLossOptions{Squared: squared, Rate: !d.given("optimizer.rate")}
+		m.OpenLoss = &AutoLossOptions{Squared: j.IsStream() && (tuned || named), Rate: !d.given("optimizer.rate")}
 	}
 	if m.VariancePower() > 1 && j.Optimizer.Kind == "sgd" && !d.given("optimizer.rate") {
 		j.Optimizer.Rate /= 10 // the gradient grows exponentially with the margin, so one step too far diverges

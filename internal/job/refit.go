@@ -43,6 +43,21 @@ func (m *Model) SettingsToKeep() *KeptSettings {
 // Refits reports whether the job is followed by a second fit. Without a holdout, data.refit has no effect.
 func (d *Data) Refits() bool { return d.Refit && d.Holdout > 0 }
 
+// defaultRefit has a recommender refitted, so that it knows all users and items. The model of a fold is only measured.
+func (d *decoder) defaultRefit(j *Job) {
+	if !d.given("data.refit") && !d.given("data.fold") {
+		j.Data.Refit = losesIDsToHoldout(j)
+	}
+}
+
+// losesIDsToHoldout reports whether a model that is meant for known ids would lack some of them, or their latest rows.
+// A holdout by time has all rows of the newest ids. A random one has all rows only of ids that are so rare that a model
+// with other features hardly learns them anyway. Parley does not know what the ids of a user's own model are for.
+func losesIDsToHoldout(j *Job) bool {
+	k := j.Model.About()
+	return j.Data.Holdout > 0 && (k.IDsOnly || k.LearnsIDs && !k.RunsCode && j.Data.Split.ByTime())
+}
+
 // SecondFit returns the job that trains on all rows. j is the job as it was submitted, so that the settings that it
 // leaves open are chosen again, except those of first.Settings.
 func (j *Job) SecondFit(first Refitted) *Job {

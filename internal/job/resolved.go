@@ -54,8 +54,8 @@ type Resolved struct {
 type ResolvedData struct {
 	// Rules is the version of the data rules that the job began with.
 	Rules compat.DataRules `json:"rules,omitempty" jsonschema:"-"`
-	// NoSplit is set only by Given. It says that the user asks for random rows, with data.split=null.
-	NoSplit bool `json:"-" jsonschema:"-"`
+	// NoSplit says that the user asks for random rows, where a draft or trees would choose the latest ones.
+	NoSplit bool `json:"no_split,omitempty" jsonschema:"-"`
 	// Earlier has the columns and labels of model.init, as a packed feature.WarmStartModel. The submitting command sets it.
 	Earlier string `json:"earlier,omitempty" jsonschema:"-"`
 }

@@ -67,6 +67,10 @@ func (r *Run) TopicsNeedLabel() bool { return r.Rules < 12 }
 // from the data. A stream stores no such choices, so it must do without them for good.
 func (r *Run) HasFixedDefaults() bool { return r.Rules < 13 }
 
+// HasEarlierDefaults reports whether the job has begun under a release up to 0.7.0. These refitted no job by default,
+// had trees validate on random rows, and gave a tuned fm the squared loss.
+func (r *Run) HasEarlierDefaults() bool { return r.Rules < 18 }
+
 // WithDefaultsOf returns j as the release that has begun an earlier job would have read it, so that a changed default
 // or encoding does not make it another job.
 func (j *Job) WithDefaultsOf(earlier *Job) *Job {
@@ -83,11 +87,15 @@ func (j *Job) WithDefaultsOf(earlier *Job) *Job {
 	if earlier.Run.HasFixedDefaults() && j.Auto != nil && j.Auto.Given && (earlier.Auto == nil || earlier.Auto.Given) {
 		former.Auto = earlier.Auto
 	}
-	// The name of an optimizer was enough to give an fm the squared loss, and to deny a network its linear baseline.
-	if loss := j.Model.OpenLoss; earlier.Run.HasFixedDefaults() && loss != nil && earlier.Model.OpenLoss != nil {
+	if loss := j.Model.OpenLoss; loss != nil && earlier.Model.OpenLoss != nil {
 		former.Model.OpenLoss = new(*loss)
-		former.Model.OpenLoss.Squared = loss.Squared || earlier.Model.OpenLoss.Squared
+		former.Model.OpenLoss.Squared = earlier.Model.OpenLoss.Squared
 	}
+	if earlier.Run.HasEarlierDefaults() {
+		former.Data.Refit = j.Data.Refit && (earlier.Data.Refit || !losesIDsToHoldout(j))
+		former.Data.NoSplit = false
+	}
+	// The name of an optimizer was enough to deny a network its linear baseline.
 	if earlier.Run.HasFixedDefaults() && j.Search != nil && earlier.Search != nil && !earlier.Search.Baseline {
 		former.Search = new(*j.Search)
 		former.Search.Baseline = false

@@ -41,6 +41,7 @@ func Schema() []byte {
 		start := property(property(data, set), "start")
 		anyOf(start, []*jsonschema.Schema{{Type: "object"}, {Type: "string", MinLength: start.MinLength}})
 	}
+	anyOf(property(data, "split"), []*jsonschema.Schema{{Type: "object"}, {Const: randomSplit}})
 	feature := property(data, "features").Items
 	for _, kind := range featureKinds {
 		feature.OneOf = append(feature.OneOf, &jsonschema.Schema{Required: []string{kind}})

@@ -24,7 +24,7 @@ func (n *yamlNode) expandShortForm(t reflect.Type) {
 	if t == nil || n.shape == mapping || n.isNull() {
 		return
 	}
-	if t == lossType { // an override of model.loss.expression replaces the name of a loss
+	if t == lossType || t == splitType { // an override of a key below them replaces the name of a loss, or random
 		*n = yamlNode{at: n.at, shape: mapping}
 		return
 	}
@@ -63,7 +63,8 @@ func wantsText(path, value string) bool {
 	return t != nil && t.Kind() == reflect.String || t == namesType && !strings.HasPrefix(strings.TrimSpace(value), "[")
 }
 
-// normalizeOverrides removes spaces around the = of overrides, also where a shell has split the arguments there.
+// normalizeOverrides removes spaces around the = of overrides, also where a shell has split the arguments there. It
+// also spells data.split=null as a job file does.
 func normalizeOverrides(overrides []string) []string {
 	var all []string
 	for _, text := range overrides {
@@ -78,6 +79,10 @@ func normalizeOverrides(overrides []string) []string {
 		// Leave a path that is valid as it stands: a name in a mapping such as data.label.map may end with a space.
 		if short := strings.TrimSpace(path); found && short != path && short != "" && typeAt(path) == nil {
 			all[i] = short + "=" + strings.TrimSpace(value)
+		}
+		// Removing this key would leave the split to be chosen again.
+		if all[i] == "data.split=null" || all[i] == "data.split=~" {
+			all[i] = "data.split=" + randomSplit
 		}
 	}
 	return all

@@ -2,6 +2,7 @@ package job
 
 import (
 	"cmp"
+	"reflect"
 	"strings"
 )
 
@@ -12,6 +13,11 @@ type Split struct {
 	// Copies differs from Group in that its columns remain features.
 	Copies ColumnNames `json:"copies,omitempty" jsonschema:"minItems=1,minLength=1" jsonschema_description:"Columns in which copies of a row are equal: such rows stay on one side."`
 }
+
+// randomSplit is the value of data.split that asks for random rows: see ResolvedData.NoSplit.
+const randomSplit = "random"
+
+var splitType = reflect.TypeFor[*Split]()
 
 // Columns returns the columns by which rows are split. s may be nil.
 func (s *Split) Columns() []string {

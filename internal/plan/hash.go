@@ -122,12 +122,13 @@ func (p *Plan) hashedSettings() []byte {
 
 		StartingPoint *job.StartingPoint `json:",omitempty"`
 		Partitions    string             `json:",omitempty"`
+		NoSplit       bool               `json:",omitempty"`
 	}{
 		p.Job.Data.Holdout, p.Job.Data.Fold, model, p.Job.Optimizer,
 		p.Job.Run.Epochs, p.Job.Run.Batch, p.Job.Run.Workers, p.Job.Run.Seed, p.Job.Run.Consistency,
 		p.Job.Run.Staleness, p.Job.Run.Tolerance, wire, ranges, p.Job.Run.Stop,
 		ShardRows(p.Train.Rows), p.windowSize(), p.Job.Run.Rules, p.Job.Data.Split, p.Job.Data.NegativeRate, refitted, p.Job.Data.Group,
-		p.Job.Run.Cut, p.Job.Run.Consecutive, p.Job.StartingPoint.WithoutPaths(), partitions,
+		p.Job.Run.Cut, p.Job.Run.Consecutive, p.Job.StartingPoint.WithoutPaths(), partitions, p.Job.Data.NoSplit,
 	})
 }
 

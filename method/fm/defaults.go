@@ -77,11 +77,12 @@ func factorLoss(j *job.Job, train *plan.Manifest) (loss, why string) {
 		return "softmax", fmt.Sprintf("the labels are %d classes", n)
 	case n < 2 || n > param.FewLabels: // numbers that cannot be classes
 		return "squared", ""
-	case j.Model.OpenLoss.Squared: // the job sets a learning rate, penalty or stopping rule that depends on the loss
+	// An earlier release has begun the job.
+	case j.Model.OpenLoss.Squared && (!j.IsStream() || j.Run.HasEarlierDefaults()):
 		return "squared", "other keys of the job rely on it: set model.loss to logistic or softmax if the labels are classes"
 	case n == 2:
 		return "logistic", "the labels are two classes"
-	case areClassCodes(train.Labels) && !areRatings(j, train) && j.Data.Offset == nil:
+	case areClassCodes(train.Labels) && !areRatings(j, train) && j.Data.Offset == nil && !j.Optimizer.Samples():
 		return "softmax", fmt.Sprintf("the labels 0 to %d look like class codes", n-1)
 	}
 	return "squared", fmt.Sprintf("the %d distinct labels are treated as a regression target: "+

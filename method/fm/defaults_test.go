@@ -53,9 +53,11 @@ func TestFactorLoss(t *testing.T) {
 		{"a loss that is given", numbers(-1, 1), []string{"model.loss=logistic"}, "logistic", false},
 		{"a metric", numbers(0, 1), []string{"run.stop.metric=rmse"}, "squared", false},
 		{"only an optimizer", numbers(-1, 1), []string{"optimizer.kind=adam"}, "logistic", true},
-		{"gibbs", numbers(0, 1), []string{"optimizer.kind=gibbs"}, "squared", false},
-		{"a rate", numbers(0, 1), []string{"optimizer.rate=0.3"}, "squared", false},
-		{"a penalty", numbers(0, 1), []string{"model.l2=0.1"}, "squared", false},
+		{"gibbs", numbers(0, 1), []string{"optimizer.kind=gibbs"}, "logistic", true},
+		{"gibbs, which has no softmax", numbers(0, 1, 2), []string{"optimizer.kind=gibbs"}, "squared", false},
+		{"a rate", numbers(0, 1), []string{"optimizer.rate=0.3"}, "logistic", true},
+		{"a penalty", numbers(0, 1), []string{"model.l2=0.1"}, "logistic", true},
+		{"class codes and a penalty", numbers(0, 1, 2), []string{"model.l2=0.1"}, "softmax", true},
 		{"class weights", numbers(0, 1), []string{"model.class_weight=balanced"}, "logistic", false},
 		{"two names", names[:2], []string{"run.stop={}"}, "logistic", false},
 		{"three names", names, []string{"model.l2=0.1"}, "softmax", false},
@@ -101,6 +103,26 @@ func TestFactorMethod(t *testing.T) {
 		m := &plan.Manifest{Rows: 1000, Columns: 1000, Nonzeros: 1000 * nonzeros, Fields: two, MoreLabels: true}
 		if j := completed(t, m); j.Optimizer.Kind != kind {
 			t.Errorf("continuous labels, %d nonzeros a row: %s", nonzeros, j.Optimizer.Kind)
+		}
+	}
+}
+
+// The weights in the checkpoints of release 0.7.0 are those of the squared loss.
+func TestTunedJobsOfEarlierReleasesKeepTheirLoss(t *testing.T) {
+	train := &plan.Manifest{Rows: 1000, Columns: 10, Nonzeros: 10_000, Labels: numbers(0, 1)}
+	parse := func(keys ...string) *job.Job {
+		j, err := job.Parse("job.yaml", []byte("{data: a.svm, model: {kind: fm, l2: 0.1}, output: out}"), keys)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return j
+	}
+	stream, earlierStream, stored := parse("run.until=now"), parse("run.until=now"), parse()
+	earlierStream.Run.Rules = 17
+	stored.Model.OpenLoss.Squared = true // it has the rules of this release once its features are fitted
+	for j, want := range map[*job.Job]job.Loss{stream: "logistic", earlierStream: "squared", stored: "squared"} {
+		if shaped, _ := (Hooks{}).Shape(j, train); shaped.Model.Loss != want {
+			t.Errorf("until %q, rules %d: the loss is %s", j.Run.Until, j.Run.Rules, shaped.Model.Loss)
 		}
 	}
 }

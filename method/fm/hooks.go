@@ -22,11 +22,6 @@ func (Hooks) Prepare(_ context.Context, s *choice.Sample, found *plan.SampleStat
 		pilot := choice.Pilot{Rank: m.Rank, Rate: 0.1, Candidates: []float64{0, 8, 24}}
 		stats.Precision = pilot.Precision(s.Job, s.Sample, stats)
 	}
-	if s.Submitted.Model.OpenLoss != nil && m.RowLoss().IsLeastSquares() && len(s.Train.Labels) == 2 {
-		found.Warnings = append(found.Warnings, param.Warningf("squared_classes", "the labels have two values, but the "+
-			"job's optimizer, penalty or stopping keys give an fm the squared loss, so its predictions are not "+
-			"probabilities: set model.loss to logistic, or to squared if that is intended"))
-	}
 	return nil
 }
 

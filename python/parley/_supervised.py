@@ -47,7 +47,7 @@ class Supervised(Estimator):
     features: Sequence[Mapping[str, Any]] | None = None
     optimizer: Mapping[str, Any] | str | None = None
     holdout: float | None = None
-    split: Mapping[str, str] | None = None
+    split: Mapping[str, str] | str | None = None
     offset: str | None = None
     inference: bool = False
     gam: bool = False

@@ -103,7 +103,7 @@ func TestDraftLeavesOutReturns(t *testing.T) {
 func TestDraftedRecommenderRefits(t *testing.T) {
 	given, _ := job.Given([]string{"model.kind=als"})
 	text, _, err := draftFor(orderLines(t), given, AnyModel)
-	if err != nil || !strings.Contains(string(text), "refit: true") {
+	if j, invalid := job.Parse("job.yaml", text, nil); err != nil || invalid != nil || !j.Data.Refits() {
 		t.Errorf("%v:\n%s", err, text)
 	}
 }

@@ -45,7 +45,7 @@ func (w *jobWriter) write() {
 	if share := d.holdout(); share > 0 {
 		share = min(share, d.sufficientHoldout())
 		w.line("  holdout: %v   # fraction of the rows held out for validation; alternatively: test: {path: ...}", share)
-		if (d.supervised() || d.events != nil) && (share > negligibleHoldout || d.given.Data.Holdout > 0) {
+		if d.supervised() && (share > negligibleHoldout || d.given.Data.Holdout > 0) {
 			w.line("  refit: true   # after that, the saved model is trained on all rows")
 		}
 	}

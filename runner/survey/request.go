@@ -211,11 +211,7 @@ func (g *learningTask) needsNoMap(given *job.Job) bool {
 func (d *jobDraft) namedLoss() string {
 	m, c, stop := &d.given.Model, d.survey.Label.Values, d.given.Run.Stop
 	implied := m.Loss != "" || m.Quantile > 0 || m.Power > 0 || m.Init != "" || d.exposure != nil || d.given.Data.Exposure != nil
-	// With such keys, a job would give an fm the squared loss even for two classes.
-	tuned := m.Kind == "fm" && (d.given.Optimizer != job.Optimizer{} || m.L2 != 0 || m.InitScale != 0 ||
-		m.PenalizeBias || d.given.Run.Tolerance != 0 || stop != nil)
-	open := c.Type == Integer && c.Distinct > 2 && !d.mapsLabel() || tuned && d.goal.kind == "logistic"
-	open = open && (stop == nil || stop.Metric == "")
+	open := c.Type == Integer && c.Distinct > 2 && !d.mapsLabel() && (stop == nil || stop.Metric == "")
 	switch {
 	case len(m.About().Losses) < 2 || implied || d.task == "" && !open:
 		return ""

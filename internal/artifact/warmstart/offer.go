@@ -124,6 +124,7 @@ func (e *EarlierJob) passOn(o Offer, j *job.Job, files []string) (_ *job.Searche
 		}
 	}
 	o.Same("data.split", e.Data.Split, j.Data.Split)
+	o.Same("data.split", e.Data.NoSplit, j.Data.NoSplit)
 	switch key, taken := firstChange(o.Keys), e.Report.StartFrom; {
 	case e.Model.Init != "" || e.IsStream():
 		return nil, "the earlier job has only added rows to another model"
