@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 
 	"parley/datashard"
 	"parley/datashard/connector/feed"
@@ -14,6 +15,7 @@ import (
 	"parley/internal/plan"
 	"parley/internal/plan/choice"
 	"parley/internal/plan/scaling"
+	"parley/internal/rows/batch"
 	"parley/internal/stream/outlier"
 	"parley/method"
 	"parley/method/pilot"
@@ -41,7 +43,7 @@ func (w *jobData) sampleUnits(j *job.Job, m *parleyv1.Fit) error {
 		case j.Model.About().Tunes:
 			found, err = w.tune(ctx, rows, j, train, m.GetResults(), u.Number)
 		default:
-			found, err = w.statistics(rows, j, train)
+			found, err = w.statistics(rows, j, train, m.GetTest())
 		}
 		if err == nil {
 			result, err = json.Marshal(found)
@@ -93,8 +95,22 @@ func (w *jobData) requireForSample(sample *scaling.Sample) error {
 // e^d, and e^80 is close to the largest float32.
 const maxLogOffsetRange = 80
 
-// statistics samples a dataset that uses the manifest train.
-func (w *jobData) statistics(d *datashard.Loader, j *job.Job, train *plan.Manifest) (found plan.SampleStatistics, err error) {
+// sampleTest returns up to some rows of the test data, which has a packed manifest.
+func (w *jobData) sampleTest(packed []byte, rows int) (*batch.CSR, error) {
+	d, _, err := w.loader(w.test, packed)
+	if err != nil {
+		return nil, fmt.Errorf("data.test: %w", err)
+	}
+	sample, err := d.SampleOf(w.ctx, new(job.Data), nil, rows)
+	if err != nil {
+		return nil, fmt.Errorf("data.test: %w", err)
+	}
+	return sample.Rows, nil
+}
+
+// statistics samples a dataset that uses the manifest train. test is the packed manifest of the test data, if any.
+func (w *jobData) statistics(d *datashard.Loader, j *job.Job, train *plan.Manifest,
+	test []byte) (found plan.SampleStatistics, err error) {
 	if train.Counted {
 		expanded := *train
 		if expanded.Expansion, err = d.Expand(w.ctx); err != nil {
@@ -150,9 +166,12 @@ func (w *jobData) statistics(d *datashard.Loader, j *job.Job, train *plan.Manife
 		s.IllConditioned = selfcheck.Conditioning(shaped, train, sample, s)
 	}
 	s.Optimum = selfcheck.Optimum(shaped, sample, s)
-	drawn := &choice.Sample{Sample: sample, Job: shaped, Submitted: j, Train: train, Transform: d.Transform(),
+	drawn := &choice.Sample{Sample: sample, Job: shaped, Train: train, Transform: d.Transform(),
 		MaxRows: datashard.SampleRows, Resample: draw}
 	drawn.StartDir = func() (string, func(), error) { return w.startDir(j) }
+	if w.test != nil {
+		drawn.SampleTest = func(rows int) (*batch.CSR, error) { return w.sampleTest(test, rows) }
+	}
 	err = drawn.FitNull(s, raw)
 	if h, ok := hooks.(preparer); ok && err == nil {
 		err = h.Prepare(w.ctx, drawn, &found)

@@ -153,7 +153,7 @@ func (w *jobRunner) fitHead(spec []byte, order *streamjob.FitHead) (streamjob.Re
 		if !j.Model.About().Supervised() {
 			return nil
 		}
-		found, err := w.data.statistics(d, j, m)
+		found, err := w.data.statistics(d, j, m, nil)
 		if err != nil {
 			return err
 		}

@@ -29,8 +29,8 @@ const mostTrialTrees = 500
 // each further worker would add to their fixed cost. The trees do not depend on the number of workers.
 const oneWorkerRows = 4096
 
-// unstoppedTrees go about as far as the 100 trees at a rate of 0.1 that are the default of other tools.
-const unstoppedTrees = 48
+// A trial by time that keeps at most fewTrees may have stopped only because the latest rows have another level.
+const fewTrees = 24
 
 // subsample is the share of the rows or the columns that a tree gets, if it does not get all.
 const subsample = 0.8
@@ -82,9 +82,6 @@ func (s Space) trial(e *entry, fold int) Trial {
 			rowFraction = 1
 		}
 		trees, stop := s.trialTrees(), fmt.Sprint("run.stop.patience=", 20*e.slowdown())
-		if s.unstopped {
-			trees, stop = unstoppedTrees, "run.stop=null"
-		}
 		v.Settings = append(slices.Clip(v.Settings), fmt.Sprint("optimizer.rate=", s.trialRate(e)),
 			fmt.Sprint("model.trees=", trees*e.slowdown()), fmt.Sprint("model.row_fraction=", rowFraction),
 			stop, "model.min_rows=5", "run.curve=off")
@@ -123,9 +120,6 @@ func (s Space) finalSettings(e *entry) (settings []string, atCeiling bool) {
 		const steep = 0.05 // a trial that ends with such a gain has gone half of the way at most
 		growth *= 1 + min(1, e.fits[0].LateGain/steep)
 	}
-	if s.unstopped { // no trial has shown that more trees would help
-		growth = float64(Folds) / (Folds - 1)
-	}
 	kept := 0
 	for _, fit := range e.fits {
 		kept += fit.Trees
@@ -150,7 +144,9 @@ func (s Space) fixesTrees(e *entry) bool {
 	switch {
 	case s.Tuned, s.IsWide() && s.trialTrees() < mostTrialTrees && s.lengthOf(e) > 0.9:
 		return false
-	case s.Doublings == 0, s.unstopped:
+	case s.ByTime && e.fits[0].Trees <= fewTrees: // the job's own validation can tell
+		return false
+	case s.Doublings == 0:
 		return true
 	}
 	return s.isLarge() && s.Doublings <= mostDoublings && (s.isUnfinished(e) || leavesOf(e.Variant) != "")

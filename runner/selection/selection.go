@@ -52,7 +52,6 @@ type Space struct {
 	// commonLoss is the loss that every variant has when only the settings of trees are chosen (ChooseTrees), so that
 	// the variants do not name it. It is empty when the model kind is chosen too.
 	commonLoss string
-	unstopped  bool // trials of trees have a fixed length: see search.ignoreLevel
 }
 
 // Trial is a variant that is trained without one fold.

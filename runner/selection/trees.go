@@ -21,9 +21,8 @@ func ChooseTrees(ctx context.Context, space Space, loss string, codes []string,
 	space.commonLoss = loss
 	s := newSearch(ctx, space, t)
 	usual := s.tryTrees(s.firstTrees("", codes), nil)
-	s.ignoreLevel(usual)
 	best := s.enlarge(usual)
-	if best == usual && !s.unstopped {
+	if best == usual {
 		return nil, s.err
 	}
 	all := s.candidates(s.refineTrees(best))
@@ -70,7 +69,6 @@ func (s *search) bestTrees(additive *entry) *entry {
 	if best == nil {
 		return nil
 	}
-	s.ignoreLevel(best)
 	// Settings seldom make up for more than these shares of the loss, unless a trial was too short. Trees have no
 	// words.
 	const reachOfCrosses, reach = 0.05, 0.3
@@ -112,24 +110,6 @@ func (s *search) hasPairsForCrosses(additive *entry) bool {
 		}
 	}
 	return true
-}
-
-// ignoreLevel gives up early stopping for a forecast whose first trial has ended soon, because further trees would miss
-// the level of the latest rows. Trees that have hardly left the mean label are closer to it only by chance, and would
-// predict the next period badly. e may be nil, and otherwise gets the longer trial if that is so.
-func (s *search) ignoreLevel(e *entry) {
-	const largeShare = 0.25
-	if e == nil || !s.ByTime || s.Tuned || s.IsWide() || e.fits[0].Trees > unstoppedTrees/2 ||
-		!isRegression(&e.fits[0].Rows[0]) {
-		return
-	}
-	s.unstopped = true
-	longer := &entry{Variant: e.Variant}
-	if s.extend(longer, 1) == "" && levelError(longer) > largeShare*s.compare(longer, longer).loss {
-		*e = *longer
-	} else {
-		s.unstopped = false
-	}
 }
 
 // Untried returns the variant to train if a choice was cut before it had validated trees, and otherwise nil. On tables

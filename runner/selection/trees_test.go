@@ -55,19 +55,15 @@ func TestNamedTreesChangeOnlyIfLargerOnesWin(t *testing.T) {
 	}
 }
 
-func TestForecastIsNotStoppedByItsLevel(t *testing.T) {
-	for level, want := range map[float64]string{0: "model.trees=12 ", 2: "model.trees=300 "} {
-		trainer := &simulated{rows: 10_000, signal: 9, trees: 2, errors: map[string]float64{"gam": 5},
-			levels: map[job.Family]float64{job.TreeFamily: level}}
-		space := Space{Losses: []string{""}, Rows: 10_000, Outputs: 1, ByTime: true}
-		found, err := Choose(t.Context(), space, trainer)
-		all := found.Candidates
-		got := (&job.Selection{Candidates: all}).Chosen()
-		if err != nil || !strings.Contains(strings.Join(got.Settings, " "), want) {
-			t.Errorf("level %v: %+v is chosen, want %s (%v)", level, got, want, err)
-		}
-		if named, err := ChooseTrees(t.Context(), space, "mse", nil, trainer); err != nil || (named != nil) != (level > 0) {
-			t.Errorf("level %v: named trees have the candidates %+v (%v)", level, named, err)
+// A short trial by time may have been stopped by the level of the latest rows, which the job's validation sees past.
+func TestShortForecastLeavesItsTreesToTheJob(t *testing.T) {
+	for trees, fixed := range map[int]bool{2: false, 60: true} {
+		trainer := &simulated{rows: 10_000, signal: 9, trees: trees, errors: map[string]float64{"gam": 5}}
+		found, err := Choose(t.Context(), Space{Losses: []string{""}, Rows: 10_000, Outputs: 1, ByTime: true}, trainer)
+		got := found.Chosen()
+		if err != nil || got.Family != job.TreeFamily ||
+			strings.Contains(strings.Join(got.Settings, " "), "model.trees=") != fixed {
+			t.Errorf("after %d trees, %+v is chosen (%v)", trees, got, err)
 		}
 	}
 }

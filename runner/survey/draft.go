@@ -180,16 +180,6 @@ func (d *jobDraft) calibratesIntervals() bool {
 	return label.isNumeric() && label.Distinct > fewClasses && !d.mapsLabel()
 }
 
-// datesRows reports whether the column could be the timestamp of the rows: nearly all have a datetime in it, these are
-// spread over its range, and it is not when a person or a thing began, such as a date of birth or of hiring.
-func (c *Column) datesRows() bool {
-	if c.Type != Time || c.dateless || c.hasWord(birthWords) || checkColumnName(c.Name) != "" {
-		return false
-	}
-	return c.Distinct >= 10 && 20*(c.Missing+c.mismatches) <= c.Values &&
-		c.Numbers.Quartiles[0] < c.Numbers.Quartiles[2] && c.Numbers.Quartiles[2] < c.Numbers.Max
-}
-
 // badRows bounds the rows that training rejects: malformed and unlabeled ones, and those with a value of the wrong type
 // that cannot be missing.
 func (d *jobDraft) badRows() int64 {

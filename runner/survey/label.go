@@ -100,7 +100,7 @@ func (s *Survey) isFolderKey(c *Column) bool {
 // isTrait reports whether a column is more likely an attribute or an identifier of the rows than their label.
 func (c *Column) isTrait() bool {
 	rareClasses := c.Type == Category && c.Distinct > fewClasses && 5*c.Distinct > c.Values
-	words := wordsOf(c.Name)
+	words := coltype.NameWords(c.Name)
 	numbered := c.Distinct > fewClasses && len(words) > 0 && slices.Contains(serialWords, words[len(words)-1])
 	return rareClasses || numbered || c.hasWord(traitWords) || coltype.IsIDName(c.Name)
 }

@@ -6,11 +6,11 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"unicode"
 
 	"parley/internal/feature/datastats"
 	"parley/internal/linalg"
 	"parley/internal/numeric/objective"
+	"parley/internal/parse/coltype"
 )
 
 // The names of columns with a role, as plainName has them, and words in such names.
@@ -19,27 +19,12 @@ var (
 	// The bare name weight is not listed, since it is more often a physical weight than a sample weight.
 	weightNames = strings.Fields("sampleweight sampleweights samplingweight rowweight caseweight instanceweight exampleweight obsweight surveyweight")
 	countWords  = strings.Fields("count counts cnt nb num n claims numclaims claimnb visits events cases incidents accidents deaths defects goals orders clicks calls")
-	birthWords  = strings.Fields("birth birthday birthdate dateofbirth born dob hire hired hiredate founded built")
 	amountWords = strings.Fields("price cost amount income salary revenue age year rating score stars quality grade class category level delay")
 )
 
-// wordsOf cuts a name such as ClaimNb or claim_count into words in lower case.
-func wordsOf(name string) []string {
-	var b strings.Builder
-	last := ' '
-	for _, r := range name {
-		if unicode.IsUpper(r) && unicode.IsLower(last) {
-			b.WriteByte(' ')
-		}
-		b.WriteRune(unicode.ToLower(r))
-		last = r
-	}
-	return strings.FieldsFunc(b.String(), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
-}
-
 // hasWord reports whether the name of the column has one of some words.
 func (c *Column) hasWord(words []string) bool {
-	return slices.ContainsFunc(wordsOf(c.Name), func(w string) bool { return slices.Contains(words, w) })
+	return slices.ContainsFunc(coltype.NameWords(c.Name), func(w string) bool { return slices.Contains(words, w) })
 }
 
 func (c *Column) isNumeric() bool { return c.Type == Integer || c.Type == Number }

@@ -11,6 +11,7 @@ import (
 	"parley/internal/diagnostics/related"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/parse/coltype"
 )
 
 // testLimit bounds what is read of test data. A few rows show whether its dates are later, or its groups new.
@@ -81,8 +82,7 @@ func (s *Survey) test() *Survey {
 }
 
 // predictsLater reports whether the model is for rows that are later than the training rows, by a column that dates
-// them. That is assumed unless there is test data. It holds if most test rows are later than nine tenths of the
-// training rows, which allows for series that end on different days.
+// them. That is assumed unless there is test data.
 func (d *jobDraft) predictsLater(c *Column) bool {
 	if d.survey.test() == nil {
 		return true
@@ -96,7 +96,7 @@ func (d *jobDraft) predictsLater(c *Column) bool {
 	if 2*len(times.present()) < len(times.cells) {
 		times = test.sample
 	}
-	return times.numbers == nil || times.quantile(0.5) > c.sample.quantile(0.9)
+	return times.numbers == nil || coltype.AreLater(times.quantile, c.sample.quantile)
 }
 
 // testRepeats reports whether the test rows have values of some columns that training rows have too, at least half as

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"parley/internal/param"
+	"parley/internal/parse/coltype"
 	"parley/internal/plan"
 )
 
@@ -35,6 +36,16 @@ func (d *Draft) Warnings() (all []param.Warning) {
 			"model.threshold to find more rows of a rare class"))
 	}
 	return slices.Concat(all, j.labelWarnings(), j.quantityWarnings())
+}
+
+// datesRows reports whether the column could be the timestamp of the rows.
+func (c *Column) datesRows() bool {
+	if c.Type != Time || c.dateless || checkColumnName(c.Name) != "" {
+		return false
+	}
+	n := c.Numbers
+	return coltype.Datetimes{Name: c.Name, Values: c.Values, Missing: c.Missing + c.mismatches, Distinct: c.Distinct,
+		LowerQuartile: n.Quartiles[0], UpperQuartile: n.Quartiles[2], Latest: n.Max}.DatesRows()
 }
 
 // splitTime returns the column by whose times the drafted job holds out rows, or nil.

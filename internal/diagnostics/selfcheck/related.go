@@ -123,13 +123,8 @@ func cellHash(column uint64, value float32) uint64 {
 
 // relatedRows warns of groups, drift or copies in a sample that has the share rate of the rows.
 func relatedRows(j *job.Job, sample *scaling.Sample, spans []feature.Span, sparse bool, rate float64) []param.Warning {
-	t, inputs, labels := cellsOf(sample, spans)
-	t.Rate, t.NearRate = rate*float64(len(labels))/float64(max(1, sample.Rows.Rows())), 1
-	rows := related.Sample{Labels: labels, Classes: j.Model.RowLoss().Labels.AreClasses(), Rate: t.Rate}
-	for i := range inputs {
-		rows.Columns = append(rows.Columns, inputs[i].Column)
-	}
-	if g := rows.Gap(); g != nil && (g.GivesAway || g.Matters && !j.Model.About().LearnsIDs) {
+	t, inputs, g := findGap(j, sample, spans, rate)
+	if g != nil && (g.GivesAway || g.Matters && !j.Model.About().LearnsIDs) {
 		key := buffer.Gather(nil, inputs, g.Columns)
 		// The parts of a date may name a day together with a store, but by themselves they are only a season.
 		isBlurred := func(in input) bool { return !in.exact && !(in.dated && len(key) > 1) }
@@ -147,6 +142,29 @@ func relatedRows(j *job.Job, sample *scaling.Sample, spans []feature.Span, spars
 	return []param.Warning{param.Warningf(related.RelatedRows, "many rows have copies with the same label, far more than "+
 		"chance allows, so the score of a random holdout is too good, unless the model will meet the same ones again: %s",
 		remedy)}
+}
+
+// findGap returns a sample as a table, and the groups or periods in it on whose new values a model does worse, or nil.
+// rate is the share of the rows that the sample has.
+func findGap(j *job.Job, sample *scaling.Sample, spans []feature.Span,
+	rate float64) (related.Table, []input, *related.Gap) {
+	t, inputs, labels := cellsOf(sample, spans)
+	t.Rate, t.NearRate = rate*float64(len(labels))/float64(max(1, sample.Rows.Rows())), 1
+	rows := related.Sample{Labels: labels, Classes: j.Model.RowLoss().Labels.AreClasses(), Rate: t.Rate}
+	for i := range inputs {
+		rows.Columns = append(rows.Columns, inputs[i].Column)
+	}
+	return t, inputs, rows.Gap()
+}
+
+// DriftingColumn returns the column by which the rows of a sample are sorted and drift, such as the number of a day, or
+// "". rows is the number of rows in the data.
+func DriftingColumn(j *job.Job, sample *scaling.Sample, spans []feature.Span, rows int64) string {
+	_, inputs, g := findGap(j, sample, spans, min(1, float64(sample.Rows.Rows())/float64(rows)))
+	if g == nil || !g.Drift {
+		return ""
+	}
+	return inputs[g.Columns[0]].name
 }
 
 // input is a column of the data, as far as its features show it.

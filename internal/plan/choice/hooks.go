@@ -83,12 +83,13 @@ type SearchStep struct {
 type Sample struct {
 	*scaling.Sample          // with the offsets of the rows removed
 	Job             *job.Job // after Shape
-	Submitted       *job.Job // before Shape
 	Train           *plan.Manifest
 	Transform       *feature.Transform
 	// MaxRows is the size that was asked for. Resample draws a sample of another size, whose rows keep their offsets.
 	MaxRows  int
 	Resample func(rows int) (*scaling.Sample, error)
+	// SampleTest returns up to some rows from all over the test data. It is nil if the job has none.
+	SampleTest func(rows int) (*batch.CSR, error)
 	// StartDir returns a local directory with the model at model.start_from, which is there until end is called.
 	StartDir func() (dir string, end func(), err error)
 }

@@ -26,6 +26,7 @@ type booster struct {
 	steps   [][]*tree // the trees of each finished step
 	growers []*grower // one for each tree of the current step
 	stopper stopper
+	level   levelStopper // has no scores unless the setup has a Level
 	done    bool
 }
 
@@ -36,7 +37,8 @@ func replay(log [][]byte, tallied report) (*booster, error) {
 	if len(log) == 0 || json.Unmarshal(log[0], b.setup) != nil {
 		return nil, errMalformed
 	}
-	b.entry, b.stopper.stopRule = log[0], b.Stop
+	b.entry = log[0]
+	b.stopper.stopRule, b.level.stopRule = b.Stop, b.Stop
 	if b.Statistics != nil {
 		b.phase = tallying
 	}
@@ -122,7 +124,14 @@ func (b *booster) expects(r *report) bool {
 // sums, of its absolute gradients and of its Hessians, from which its fixed-point scale is chosen.
 const totalLoss, firstTreeTotal = 0, 1
 
-func (b *booster) totals() int { return firstTreeTotal + 2*len(b.growers) }
+func (b *booster) totals() int {
+	if b.Level == noLevel {
+		return b.firstLevelTotal()
+	}
+	return b.firstLevelTotal() + levelTotals
+}
+
+func (b *booster) firstLevelTotal() int { return firstTreeTotal + 2*len(b.growers) }
 
 // leaves returns the leaves of all growing trees.
 func (b *booster) leaves() (all []nodeID) {
@@ -139,6 +148,9 @@ func (b *booster) leaves() (all []nodeID) {
 func (b *booster) requestRoots(totals []float64) {
 	if b.beginsIteration() && b.Stop.Patience > 0 {
 		b.done = b.stopper.record(totals[totalLoss])
+		if b.Level != noLevel {
+			b.done = b.level.record(totals[b.firstLevelTotal():], b.Level) && b.done
+		}
 	}
 	b.phase = splitting
 	scaleOf := newScale
@@ -199,9 +211,17 @@ func (b *booster) finishStep() {
 func (b *booster) kept() []*tree {
 	steps := b.steps
 	if b.Stop.Patience > 0 {
-		steps = steps[:b.stopper.result()*b.stepsPerIteration()]
+		steps = steps[:b.bestIterations()*b.stepsPerIteration()]
 	}
 	return slices.DeleteFunc(slices.Concat(steps...), func(t *tree) bool { return t.fit != 0 })
+}
+
+// bestIterations returns the number of iterations that early stopping chooses.
+func (b *booster) bestIterations() int {
+	if b.Level == noLevel {
+		return b.stopper.result()
+	}
+	return b.level.extend(b.stopper.result())
 }
 
 // stopRule configures early stopping, which is off if Patience is 0.

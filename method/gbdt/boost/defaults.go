@@ -45,8 +45,9 @@ var presets = []preset{
 	{math.MaxInt64, 255, 20, 255, 1, 0.1, 1, 0.8},
 }
 
-// newSetup chooses the hyperparameters that the job leaves out. sample is a sample of the training rows.
-func newSetup(p *plan.Plan, sample *batch.CSR, features int) *setup {
+// newSetup chooses the hyperparameters that the job leaves out. sample is a sample of the training rows, and dated may
+// be nil.
+func newSetup(p *plan.Plan, sample *batch.CSR, features int, dated *timeline) *setup {
 	// With this few features, every tree gets them all, since leaving one out would lose too much information.
 	const fewFeatures = 5
 	j, m := p.Job, &p.Job.Model
@@ -79,7 +80,8 @@ func newSetup(p *plan.Plan, sample *batch.CSR, features int) *setup {
 	}
 	s.MinRows = int64(givenOr(j, "model.min_rows", m.MinRows, auto.minRows))
 	s.regularize(p)
-	s.validate(p, auto.folds, p.Train.Folds == nil || hasManyGroups(p, sample))
+	s.Timeline = dated
+	s.validate(p, auto.folds, dated == nil && (p.Train.Folds == nil || hasManyGroups(p, sample)))
 	return s
 }
 
@@ -181,6 +183,12 @@ func hasManyGroups(p *plan.Plan, sample *batch.CSR) bool {
 	return p.Job.Data.Split.Group == p.Job.Data.Group && len(slices.Compact(slices.Sorted(slices.Values(sample.Groups)))) >= many
 }
 
+// hasPeriods reports whether the folds are periods of time, of which fold 1 is the latest.
+func (s *setup) hasPeriods(p *plan.Plan) bool {
+	folds := p.Train.Folds
+	return s.Timeline != nil || folds != nil && folds.ByTime() && len(folds.Cuts) > 0
+}
+
 // validate configures early stopping: by run.stop if the job has it, none if model.trees is given or an earlier job or
 // a first fit has chosen it, and otherwise by validation on at most the given number of folds. divisible says that a
 // random share of a fold may validate in its place.
@@ -212,6 +220,9 @@ func (s *setup) validate(p *plan.Plan, folds int, divisible bool) {
 	}
 	// Each fold grows trees of its own, so jobs with very large trees get fewer folds.
 	folds = min(folds, p.Train.Folds.Validating(), max(1, 4096/s.Leaves))
+	if s.hasPeriods(p) {
+		folds, s.Level = 1, levelRuleOf(p.Job)
+	}
 	for fold := range folds {
 		s.Folds = append(s.Folds, fold+1)
 	}

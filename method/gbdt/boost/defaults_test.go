@@ -31,7 +31,7 @@ func TestDefaults(t *testing.T) {
 		p := newProblem(t, recipe{loss: "logistic", features: "b", rows: 50, keys: c.keys})
 		larger := p.plan.For(p.given)
 		larger.TrainRows = int64(c.rows)
-		s := newSetup(larger, p.all, c.features)
+		s := newSetup(larger, p.all, c.features, nil)
 		got := settings{s.Leaves, int(s.MinRows), s.Bins, len(s.Folds), s.Stop.Patience, s.Rate, s.RowFraction, s.ColumnFraction, 0}
 		if s.Stop.RowShare > 0 {
 			got.validated = math.Round(1 / s.Stop.RowShare)

@@ -53,6 +53,9 @@ func (d *deriver) derive(k *block, b *booster, s *scratch) bool {
 	for _, shard := range k.shards {
 		for fit := 0; b.beginsIteration() && fit < len(b.Folds); fit++ {
 			finite = k.totals[totalLoss].add(d.validate(k, fit, b.Folds[fit], shard, s)) && finite
+			if b.Level != noLevel && b.Folds[fit] > 0 {
+				finite = d.addLevelTotals(k, b, fit, shard, s) && finite
+			}
 		}
 		for i, g := range b.growers {
 			sums := d.deriveShard(k.trees[i].derivatives[shard.lo:shard.hi], k, g, shard, s)
@@ -133,21 +136,41 @@ func (d *deriver) validate(k *block, fit, fold int, shard shardRows, s *scratch)
 		}
 		return sum
 	}
-	losses, margins, hessians := s.floats(len(rows))
+	return d.sumRows(k, fit, rows, 0, shard, s).loss
+}
+
+// addLevelTotals adds the sums of a fit's validation rows in a shard at the shifted margins to k.totals, and reports
+// whether they are finite.
+func (d *deriver) addLevelTotals(k *block, b *booster, fit int, shard shardRows, s *scratch) bool {
+	sums := d.sumRows(k, fit, k.rowsOfFold(b.Folds[fit], shard, s), b.level.shift, shard, s)
+	totals := k.totals[b.firstLevelTotal():]
+	return totals[levelLoss].add(sums.loss) && totals[levelGradient].add(sums.gradient) &&
+		totals[levelHessian].add(sums.hessian)
+}
+
+// sumRows returns the sums of a fit with one output over some rows of a shard, after a shift of their margins. The
+// gradients keep their signs.
+func (d *deriver) sumRows(k *block, fit int, rows []uint16, shift float64, shard shardRows,
+	s *scratch) (sums shardSums) {
+	weights := k.weightsOf(shard, s)
+	losses, gradients, hessians := s.floats(len(rows))
 	s.labels = buffer.Resize(s.labels, len(rows))
 	for i, row := range rows {
-		margins[i], s.labels[i] = k.margins[fit][0][shard.lo+int(row)], k.labels[shard.lo+int(row)]
+		gradients[i], s.labels[i] = k.margins[fit][0][shard.lo+int(row)]+shift, k.labels[shard.lo+int(row)]
 	}
-	objective.DeriveAll(d.loss.Function, losses, margins, hessians, s.labels)
+	objective.DeriveAll(d.loss.Function, losses, gradients, hessians, s.labels) // replaces the margins
 	for i, loss := range losses {
 		// The Poisson loss omits the term y·(log y - 1), which does not depend on the model. Adding it gives half the
 		// deviance, which is 0 for a perfect fit, as the relative tolerance of early stopping requires.
 		if y := float64(s.labels[i]); d.loss.Power == 1 && d.loss.Formula == nil && y > 0 {
 			loss += float64(y * (linalg.Log(y) - 1))
 		}
-		sum += float64(loss * float64(weights[rows[i]]))
+		weight := float64(weights[rows[i]])
+		sums.loss += float64(loss * weight)
+		sums.gradient += float64(gradients[i] * weight)
+		sums.hessian += float64(hessians[i] * weight)
 	}
-	return sum
+	return sums
 }
 
 // rowsOfFold returns the indexes, within a shard, of the rows in a validation fold. Fold 0 means no validation.

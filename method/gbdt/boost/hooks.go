@@ -45,7 +45,11 @@ func (Hooks) Prepare(_ context.Context, sample *choice.Sample, found *plan.Sampl
 	if err := constrain(spans, sample.Job.Model.Monotone); err != nil {
 		return err
 	}
-	s := newSetup(p, sample.Rows, len(spans))
+	dated, err := findTimeline(sample, spans)
+	if err != nil {
+		return err
+	}
+	s := newSetup(p, sample.Rows, len(spans), dated)
 	s.Features, s.Dealt = binFeatures(sample, spans, s.Bins, s.Rows), true
 	if sample.Job.Data.Rules.Has(compat.CategoryStatistics) {
 		null, err := models.ForPlan(p, nil)
@@ -143,6 +147,10 @@ func (s *setup) describeStop(j *job.Job) string {
 		return fmt.Sprintf("validation has chosen %d for the %d rows of the first fit, which makes %d for all rows", j.ChosenEpochs(), j.Refitted.Rows, s.Trees)
 	case j.Run.Stop != nil:
 		return "run.stop chooses the number"
+	case s.Timeline != nil:
+		return fmt.Sprintf("validation on the latest rows by column %s chooses the number, as for a forecast, and the "+
+			"model is fitted to all training rows; to predict rows of the same period, set data.split=random",
+			s.Timeline.Column)
 	case s.Folds[0] != 0:
 		return fmt.Sprintf("%.2g%% of the training rows choose the number, and are not fitted; set it to fit all rows", 100*s.FoldShare/param.Parts)
 	}

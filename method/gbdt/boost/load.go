@@ -285,6 +285,9 @@ func (l *loader) addMargins(k *block, rows *batch.CSR, kept []int) (margins []fl
 // foldOf returns the validation fold of a training row, counted from 1. To shrink fold 1 to setup.FoldShare of its
 // size, a hash of the row number or of the group spreads the rest of its rows over the other folds.
 func (l *loader) foldOf(rows *batch.CSR, i int) uint8 {
+	if t := l.setup.Timeline; t != nil {
+		return t.fold(rows, i)
+	}
 	fold, hash := l.host.Plan().Part(rows, i), linalg.Mix(uint64(rows.FirstRow)+uint64(i))
 	if rows.Groups != nil {
 		hash = linalg.Mix(rows.Groups[i])

@@ -34,7 +34,7 @@ func (b *booster) measure(forest *gbdt.Forest, repeats bool) []float64 {
 	figures[keptIterations] = float64(len(forest.Trees) / forest.Outputs)
 	figures[newIterations] = float64(len(b.kept()) / forest.Outputs)
 	// The patience may outlast a low limit, so the best iteration must also be among the last tenth.
-	if b.Stop.Patience > 0 && !b.done && b.iterations() == b.Trees && 10*b.stopper.result() > 9*b.Trees {
+	if b.Stop.Patience > 0 && !b.done && b.iterations() == b.Trees && 10*b.bestIterations() > 9*b.Trees {
 		figures[reachedLimit] = 1
 	}
 	if scores := b.stopper.scores; len(scores) > 0 {

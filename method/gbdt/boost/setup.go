@@ -49,6 +49,10 @@ type setup struct {
 	Folds     []int
 	FoldShare float64
 	Stop      stopRule
+	// Timeline is nil unless the folds are periods, although the job has no data.split.
+	Timeline *timeline `json:",omitempty"`
+	// Level is how early stopping sees past the level of the validation rows (level.go).
+	Level levelRule `json:",omitempty"`
 	// Reused is the earlier search that has chosen Trees, or nil.
 	Reused *job.Searched `json:",omitempty"`
 

@@ -15,7 +15,7 @@ func setupFor(rows int64) *setup {
 	j.Model.AutoKeys = []string{"model.trees", "model.leaves", "optimizer.rate"}
 	train := &plan.Manifest{Labels: []plan.Label{{Value: 0, Rows: rows / 2}, {Value: 1, Rows: rows / 2}}}
 	train.Statistics = &scaling.Statistics{LabelMean: 0.5, MeanWeight: 1}
-	return newSetup(&plan.Plan{Job: j, Train: train, TrainRows: rows}, new(batch.CSR), 10)
+	return newSetup(&plan.Plan{Job: j, Train: train, TrainRows: rows}, new(batch.CSR), 10, nil)
 }
 
 func TestLargeDataHasLongBins(t *testing.T) {

@@ -92,11 +92,11 @@ func featuresWithStatistics(spans []feature.Span, outputs int, rows int64) (chos
 func (s *setup) chooseStatistics(p *plan.Plan, null *gbdt.Model, spans []feature.Span, sample *batch.CSR) {
 	// A statistic is noisy, so more bins than these gain nothing.
 	const countBins, meanBins = 32, 64
-	chosen, folds := featuresWithStatistics(spans, len(s.Bias), s.Rows), p.Train.Folds
+	chosen := featuresWithStatistics(spans, len(s.Bias), s.Rows)
 	if len(chosen) == 0 {
 		return
 	}
-	s.Statistics = &statisticsSetup{Features: chosen, ByTime: folds != nil && folds.ByTime() && len(folds.Cuts) > 0}
+	s.Statistics = &statisticsSetup{Features: chosen, ByTime: s.hasPeriods(p)}
 	s.Statistics.chooseUnits(null, s.Bias, sample)
 	// The statistics of a feature mostly stand in for it and for each other, so trees get a smaller share of them all.
 	added := len(chosen) * s.width()
