@@ -168,9 +168,7 @@ func (f *featureFit) withTypes(j *job.Job, read map[string]string) (*featureFit,
 	train.Read = read
 	train.LikelyTimes = nil
 	if read != nil {
-		// The next pass also needs the columns that have markers (words in place of a value) among their numbers or
-		// times, and the labels that differ from another only in case.
-		train.Marked, train.CaseVariants = f.train.NextPass()
+		f.train.NextPass(&train)
 	}
 	if f.testScan == nil {
 		return newFitting(j, &train, nil)
@@ -178,6 +176,7 @@ func (f *featureFit) withTypes(j *job.Job, read map[string]string) (*featureFit,
 	test := *f.testScan
 	test.Read = read
 	test.Marked = train.Marked
+	test.Findings = train.Findings
 	test.LikelyTimes = nil
 	return newFitting(j, &train, &test)
 }

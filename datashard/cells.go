@@ -19,13 +19,6 @@ import (
 // Cells calls each with the wanted columns (positions in Schema.Columns) of all rows, as text and in order. first is
 // the position of the batch's first row. A batch is valid during the call.
 func (l *Loader) Cells(ctx context.Context, want []int, each func(b *table.Batch, first int64) error) error {
-	return l.CellsWithNumbers(ctx, want, func(int) bool { return false }, each)
-}
-
-// CellsWithNumbers is like Cells, except that the numbers of Parquet and Arrow files stay numbers in the columns for
-// which keeps returns true.
-func (l *Loader) CellsWithNumbers(ctx context.Context, want []int, keeps func(column int) bool,
-	each func(b *table.Batch, first int64) error) error {
 	r := l.schema.newRowParser(l.manifest)
 	// A block is the shardsPerBlock consecutive shards that a loader reads and parses together. The locator finds their
 	// rows in the files.
@@ -33,11 +26,7 @@ func (l *Loader) CellsWithNumbers(ctx context.Context, want []int, keeps func(co
 		err := l.locator.eachParsedRun(ctx, r, shards, want, func(r *rowParser, run rowRun) error {
 			text := table.Batch{Rows: r.table.Rows, Bad: r.table.Bad, Columns: slices.Clone(r.table.Columns)}
 			for i, c := range text.Columns {
-				if c.Kind == table.Number && keeps(want[i]) {
-					text.Columns[i].Expand()
-				} else {
-					text.Columns[i] = asText(c, text.Rows)
-				}
+				text.Columns[i] = asText(c, text.Rows)
 			}
 			return each(&text, run.first)
 		})
@@ -46,6 +35,13 @@ func (l *Loader) CellsWithNumbers(ctx context.Context, want []int, keeps func(co
 		}
 	}
 	return nil
+}
+
+// TypedCells is Cells for some consecutive shards, whose columns stay as they are stored: numbers and times may be
+// binary, and any column may be dictionary-encoded.
+func (l *Loader) TypedCells(ctx context.Context, shards []plan.Shard, want []int,
+	each func(b *table.Batch, first int64) error) error {
+	return l.eachCells(ctx, shards, want, func(r *rowParser, run rowRun) error { return each(&r.table, run.first) })
 }
 
 // Place reads a row to return its file and its first line, counted from 1, for messages.

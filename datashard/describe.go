@@ -68,7 +68,7 @@ func (sc *Scanner) Findings(ctx context.Context, like *plan.Manifest) (*plan.Man
 	// count as missing values, and which labels differ only in case.
 	if read, fits := findings.Readings(); !fits && m.Read == nil {
 		m.Read = read
-		m.Marked, m.CaseVariants = findings.NextPass()
+		findings.NextPass(m)
 		findings, err = sc.fitAll(ctx, m)
 	}
 	// A pass over training text may have been only a survey, which counts terms to choose stop words, stems and

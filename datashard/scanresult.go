@@ -2,6 +2,7 @@ package datashard
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"parley/datashard/columnuse"
@@ -55,6 +56,8 @@ func (s *ScanResult) addColumns(ctx context.Context) error {
 		m.Commas = s.schema.Commas()
 		m.Rules = s.source.Spec.Rules
 		m.Kinds = s.schema.allKinds()
+		m.PartitionKeys = s.schema.PartitionKeys()
+		m.Vectors = slices.Sorted(maps.Keys(s.schema.vectors))
 		m.Label = datastats.UsualLabel(s.source.Spec, s.schema.names)
 		// Training files that name their own columns have them recorded in order, including the unused ones.
 		if s.source.Spec.Rules.Has(compat.ColumnsByName) && !s.source.Test && len(s.source.Columns) == 0 {
@@ -192,6 +195,7 @@ func (s *ScanResult) ReadLike(like *plan.Manifest) error {
 	m.Read = like.Read
 	m.LikelyTimes = like.LikelyTimes
 	m.Marked = like.Marked
+	m.Findings = like.Findings
 	s.skipRareZero()
 	if m.Label != "" && !slices.Contains(s.schema.names, m.Label) {
 		return param.Errorf(param.Invalid, "%s: has no column %s, which is the label in the training data: "+

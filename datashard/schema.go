@@ -106,8 +106,10 @@ func (s *Schema) Tags() []string { return s.unpacked.Tags }
 // Commas reports whether the cells of the files are separated by commas.
 func (s *Schema) Commas() bool { return s.separator == ',' }
 
-// FolderKeys returns how many of the columns, the last ones, are partition keys.
-func (s *Schema) FolderKeys() int { return s.keyColumns }
+// PartitionKeys returns the columns that come from the names of directories, or nil. They are the last ones.
+func (s *Schema) PartitionKeys() []string {
+	return append([]string(nil), s.names[len(s.names)-s.keyColumns:]...)
+}
 
 // HasNull reports whether the format of the files can mark a value as missing, which csv and tsv cannot. They are the
 // formats with Quotes.

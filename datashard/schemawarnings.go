@@ -84,20 +84,14 @@ func (s *Schema) typedColumnWarnings() (all []param.Warning) {
 	return all
 }
 
-// textVectorWarnings names the columns whose strings hold vectors that are not read as such. Such a string is like
-// "[0.1, 0.2]". Lengths has the vectors whose elements could be columns, and Widths those that are so long that they
-// can only be read as sparse rows.
+// textVectorWarnings names the columns whose strings, such as "[0.1, 0.2]", hold vectors that are so long that they can
+// only be read as sparse rows.
 func (s *Schema) textVectorWarnings() (all []param.Warning) {
 	// The first file with rows says which columns of text seem to hold vectors. A Blank file is empty, and one with
 	// NoRows has only a header.
 	hasRows := func(l *fileLayout) bool { return !l.Blank && !l.NoRows }
 	measured := s.layouts[max(0, slices.IndexFunc(s.layouts, hasRows))]
 	for _, name := range s.names {
-		// A column that the job Mentions by name is read as its user has chosen, and needs no warning.
-		if measured.Lengths[name] > 0 && s.plan.WouldUse(name) && !s.source.Spec.Mentions(name) {
-			all = append(all, param.Warningf("unread_notation", "%s: column %s has vectors, but is read as text: "+
-				"data.read.%s=number makes features of their elements", s.source.Path, table.Quote(name), name))
-		}
 		width := measured.Widths[name]
 		if width > 0 && s.plan != nil && !s.source.Spec.Mentions(name) && !s.policy.Ignores(name) {
 			all = append(all, param.Warningf("unread_notation", "%s: column %s has vectors of %d numbers, which are "+

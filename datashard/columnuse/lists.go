@@ -25,9 +25,15 @@ func (p *Policy) VectorLength(name string, lengths table.ListLengths) int {
 	return cmp.Or(p.Transform().VectorLength(name), length)
 }
 
-// Explores reports whether a profile reads a list that nothing names. One that is ignored must not make rows bad.
+// Explores reports whether a list is read although nothing names it, as by a profile, and by a job that infers its
+// features. One that is ignored must not make rows bad.
 func (r *Request) Explores(list string) bool {
-	return r.ShowTypes && r.GivenRead[list] != string(cell.AsIgnored)
+	if r.ShowTypes {
+		return r.GivenRead[list] != string(cell.AsIgnored)
+	}
+	spec := &r.Spec
+	return r.Fitted == nil && r.Like == nil && !spec.Rules.IsFrozen() && spec.Automatic() && !r.Ignores(list) &&
+		spec.Read[list] != cell.AsIgnored
 }
 
 // AsksFor reports whether the job or the model names a list, or some of its elements.
@@ -80,7 +86,7 @@ func (p *Policy) KeepsArrays(name string) bool {
 // WantsVector reports whether a column of text is read as a vector if it seems to hold one.
 func (p *Policy) WantsVector(name string) bool {
 	s := p.Request
-	explores := s.ShowTypes && s.GivenRead[name] == "" && !s.Spec.Mentions(name)
+	explores := s.Explores(name) && s.GivenRead[name] == "" && !s.Spec.Mentions(name)
 	return explores || p.asksForNumbers(name)
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -40,7 +41,8 @@ type Binding struct {
 	Readings  []cell.Reading     // by column: its type and notation; Undecided before type inference
 	zones     [][]*time.Location // by column: its time zones in the training data
 	binary    map[string]bool    // the columns of Binary features
-	codes     []float64          // the numbers that mark a missing value
+	codes     []float64          // the numbers of data.missing
+	codesAt   [][]float64        // by column: these, and its own Config.MissingCodes
 
 	LabelKeys  *coltype.Spellings // finds the keys of data.label.map; nil where only exact keys match
 	weightKeys *coltype.Spellings // the same for data.weight.map
@@ -89,6 +91,7 @@ func (r *Config) Bind(names []string) Binding {
 		b.weightKeys = coltype.NewSpellings(sortedKeys(r.WeightMap))
 	}
 	b.codes = b.Options.MissingNumbers(r.Missing)
+	b.codesAt = buffer.Map(names, func(name string) []float64 { return slices.Concat(b.codes, r.MissingCodes[name]) })
 	b.Dense = make([]*stats.Dense, len(r.Features))
 	b.Prepared, b.preparedValues = make([][]float64, len(r.Features)), make([][]float64, len(r.Features))
 	return b

@@ -48,6 +48,8 @@ type Config struct {
 	Ranges   []RangeRule     `json:"ranges,omitempty"`    // data.quality.range
 	Labels   []float64       `json:"labels,omitempty"`    // the labels allowed; none: all
 	Missing  []string        `json:"missing,omitempty"`   // cells that mark a missing value
+	// MissingCodes has the numbers that mark a missing value in single columns, such as -999.
+	MissingCodes map[string][]float64 `json:"missing_codes,omitempty"`
 	// Unreadable lists the columns in which a feature takes an unreadable cell for missing: see unreadable.go.
 	Unreadable []string `json:"unreadable,omitempty"`
 	// WeightMap has the weights that the cells of the column Weight stand for, if they are not numbers themselves.

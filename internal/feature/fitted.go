@@ -151,9 +151,10 @@ type CellRules struct {
 	Exposure string
 	Offset   string
 	// Markers and Codes are the texts and the numbers of data.missing. Spellings mark a missing value among
-	// numbers and times.
+	// numbers and times, and ColumnCodes do so in single columns.
 	Markers, Spellings []string
 	Codes              []float64
+	ColumnCodes        map[string][]float64
 	Unreadable         []string // the columns in which any other text than a number or a time is missing
 	Read               map[string]cell.Reading
 	Zones              map[string][]string
@@ -173,7 +174,8 @@ func (t *Transform) CellRules() CellRules {
 	r := &t.def.Config
 	options := r.ParseOptions()
 	rules := CellRules{Options: *options, HashBits: r.HashBits, Text: r.Text, Exposure: r.Exposure, Offset: r.Offset, Markers: r.Missing,
-		Codes: options.MissingNumbers(r.Missing), Read: r.Read, Zones: r.Zones, Unreadable: r.Unreadable,
+		Codes: options.MissingNumbers(r.Missing), ColumnCodes: r.MissingCodes, Read: r.Read,
+		Zones: r.Zones, Unreadable: r.Unreadable,
 		Units: slices.Clone(cell.Symbols[cell.Percent:])}
 	if !options.Untyped {
 		rules.Spellings = cell.MissingSpellings[:]

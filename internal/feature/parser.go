@@ -103,13 +103,13 @@ func (in *Parser) Begin(b *table.Batch, of *Binding) {
 		c := cells.Column(i)
 		if c.Missing != nil {
 			c.Missing = c.Missing[:cells.Batch.Rows]
-		} else if len(of.Missing) > 0 || len(of.codes) > 0 {
+		} else if len(of.Missing) > 0 || len(of.codesAt[i]) > 0 {
 			c.Missing = make([]bool, cells.Batch.Rows)
 		}
 		if len(of.Missing) > 0 {
 			cells.markMissing(i)
 		}
-		if len(of.codes) > 0 {
+		if len(of.codesAt[i]) > 0 {
 			cells.markMissingValues(i)
 		}
 		if codes != nil {
@@ -240,7 +240,8 @@ func (in *Parser) numberAdvice(column int, text []byte) string {
 	return ": correct it, or add it to data.missing if it marks a missing value"
 }
 
-// markMissingValues marks the cells as missing that equal a number of data.missing. 099 is a code, and not 99.
+// markMissingValues marks the cells as missing that equal a number of data.missing, or a code of their column.
+// 099 is a code, and not 99.
 func (in *Parser) markMissingValues(column int) {
 	c, r := in.Column(column), in.Binding.Readings[column]
 	typed := c.Kind == table.Number && !r.IsFormattedNumber()
@@ -257,6 +258,6 @@ func (in *Parser) markMissingValues(column int) {
 		default:
 			x, ok = r.Number(in.Cell(column, row))
 		}
-		c.Missing[row] = ok && slices.Contains(in.Binding.codes, x) && !cell.IsPadded(in.Cell(column, row))
+		c.Missing[row] = ok && slices.Contains(in.Binding.codesAt[column], x) && !cell.IsPadded(in.Cell(column, row))
 	}
 }

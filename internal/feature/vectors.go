@@ -5,7 +5,7 @@ import "parley/internal/rows/table"
 // VectorRule describes an input that is a vector. Each of its elements is a column, and a feature of its own.
 type VectorRule struct {
 	Length int `json:"length"`
-	// Whole says that the job names the vector itself, so that reports and exports show it as one feature.
+	// Whole says that the job names the vector itself or infers it, so that reports and exports show it as one feature.
 	Whole bool `json:"whole,omitempty"`
 }
 

@@ -100,6 +100,12 @@ type Manifest struct {
 	Kinds, Read map[string]string `json:",omitempty"`
 	// Marked and CaseVariants are those of fitting.Spec. They are set together with Read.
 	Marked, CaseVariants []string `json:",omitempty"`
+	// Findings are set together with Read too. They are nil in the manifests of releases up to 0.7.0.
+	Findings *Findings `json:",omitempty"`
+	// PartitionKeys are the last of Names, if those come from the names of directories.
+	PartitionKeys []string `json:",omitempty"`
+	// Vectors are the lists of numbers whose elements are among the Names.
+	Vectors []string `json:",omitempty"`
 	// LikelyTimes is fitting.Spec.LikelyTimes. Only the manifest of a scan has any.
 	LikelyTimes []string `json:",omitempty"`
 	// Commas says that commas stand between the cells of the files.

@@ -5,6 +5,7 @@ package export
 
 import (
 	"encoding/json"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -21,13 +22,14 @@ import (
 )
 
 type recipe struct {
-	MissingNumbers []float64         `json:"missing_numbers"` // of data.missing
-	Numbers        []numberFeature   `json:"numbers"`
-	Categories     []categoryFeature `json:"categories"`      // also bins, crosses and products
-	Terms          [][]axis          `json:"terms,omitempty"` // the curves and pairs of an additive model
-	Exposure       string            `json:"exposure,omitempty"`
-	Link           string            `json:"link,omitempty"` // of a linear or additive model
-	Threshold      *float64          `json:"threshold,omitempty"`
+	MissingNumbers []float64            `json:"missing_numbers"` // of data.missing
+	MissingCodes   map[string][]float64 `json:"missing_codes"`   // of single columns
+	Numbers        []numberFeature      `json:"numbers"`
+	Categories     []categoryFeature    `json:"categories"`      // also bins, crosses and products
+	Terms          [][]axis             `json:"terms,omitempty"` // the curves and pairs of an additive model
+	Exposure       string               `json:"exposure,omitempty"`
+	Link           string               `json:"link,omitempty"` // of a linear or additive model
+	Threshold      *float64             `json:"threshold,omitempty"`
 }
 
 // numberInput is a numeric column of the data, and the factor by which it is first multiplied.
@@ -144,7 +146,9 @@ func withRecipe(arrays []npz.Array, m *artifact.Model, t *feature.Transform) ([]
 func newRecipe(m *artifact.Model, t *feature.Transform) (*recipe, error) {
 	all, rules := t.Fitted(), t.CellRules()
 	r := &recipe{MissingNumbers: append([]float64{}, rules.Codes...), Numbers: []numberFeature{},
-		Categories: []categoryFeature{}, Exposure: rules.Exposure, Threshold: m.Threshold}
+		Categories: []categoryFeature{}, Exposure: rules.Exposure, Threshold: m.Threshold,
+		MissingCodes: map[string][]float64{}}
+	maps.Copy(r.MissingCodes, rules.ColumnCodes)
 	for _, f := range all {
 		switch {
 		case f.IsNumeric():

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"parley/internal/feature/profile"
 	"parley/internal/numeric/objective"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
@@ -18,25 +19,24 @@ type labelValues struct {
 	strays  bool              // further values make bad rows, such as those of that column that are no numbers
 }
 
-// labelValues returns nil if a column cannot have classes, or if its values are not all known.
-func (c *columnAccumulator) labelValues(column *Column) *labelValues {
+// newLabelValues returns nil if a column cannot have classes, or if its values are not all known.
+func newLabelValues(column *Column, values []profile.Value) *labelValues {
 	if column.About || column.Distinct > maxClasses {
 		return nil
 	}
 	v := &labelValues{rows: map[string]int64{}, numbers: map[string]string{}}
-	for i := range c.counter.entries {
-		e := &c.counter.entries[i]
-		text := string(c.counter.textOf(e))
-		if column.isNumeric() && e.info.is&isNumber == 0 {
+	for _, value := range values {
+		x, isNumber := column.reading.Number([]byte(value.Text))
+		if column.isNumeric() && !isNumber {
 			v.strays = true
 			continue
 		}
-		if e.info.bytes > shownBytes { // only its beginning is known
+		if value.Size > profile.KeptBytes { // only its beginning is known
 			return nil
 		}
-		v.rows[text] = e.rows
+		v.rows[value.Text] += value.Rows
 		if column.isNumeric() {
-			v.numbers[text] = string(cell.AppendNumber(nil, e.info.number+0)) // -0 is 0
+			v.numbers[value.Text] = string(cell.AppendNumber(nil, x+0)) // -0 is 0
 		}
 	}
 	return v
@@ -72,13 +72,10 @@ func (s *Survey) asLabel(c *Column) *Column {
 	c.Distinct = int64(len(counts))
 	c.rarest = counts[c.Distinct-1].Rows
 	c.Top = counts[:min(c.Distinct, topValues)]
-	if c.Type == Number && c.whole {
-		c.Type = Integer
+	for row, text := range c.sample.Texts {
+		c.sample.Texts[row] = cmp.Or(classOf[text], text)
 	}
-	for row, text := range c.sample.cells {
-		c.sample.cells[row] = cmp.Or(classOf[text], text)
-	}
-	c.sample.distinct = distinctValues(c.sample.cells)
+	c.setSample(c.sample)
 	return c
 }
 
@@ -99,9 +96,9 @@ func (s *Survey) dropMissingLabels(label *Column) {
 			label.values.strays = true
 			label.Values -= rows
 			label.Missing += rows
-			for row, cell := range label.sample.cells {
+			for row, cell := range label.sample.Texts {
 				if cell == text {
-					label.sample.cells[row] = ""
+					label.sample.Texts[row] = ""
 				}
 			}
 		}
@@ -125,9 +122,9 @@ func (s *Survey) caseQuestion(label *Column) *coltype.CaseQuestion {
 			q.Readings = append(q.Readings, c.reading)
 		}
 	}
-	for _, row := range label.sample.present() {
-		cellOf := func(i int) string { return inputs[i].sample.cells[row] }
-		q.Sample.Add(label.sample.cells[row], s.sampled[row], len(inputs), cellOf)
+	for _, row := range label.sample.Present() {
+		cellOf := func(i int) string { return inputs[i].sample.Texts[row] }
+		q.Sample.Add(label.sample.Texts[row], s.sampled[row], len(inputs), cellOf)
 	}
 	return q
 }

@@ -2,7 +2,7 @@ package survey
 
 import (
 	"parley/internal/diagnostics/related"
-	"parley/internal/numeric/stats"
+	"parley/internal/feature/profile"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
 )
@@ -34,30 +34,24 @@ type Column struct {
 	vector  string // the name of that vector
 	hasTags bool   // the file has lists of strings
 
-	sample     sampledColumn
-	position   int // in Survey.Columns
-	reading    cell.Reading
-	code       string                   // describes the likely missing value codes
-	whole      bool                     // all numbers are integers, even if written as 3.0
-	mixed      bool                     // some values are numbers, and some are not
-	decision   *coltype.Decision        // nil if the type is obvious
-	magnitudes stats.MagnitudeHistogram // of numbers
-	mismatches int64                    // values that do not match the type, and make bad rows in training
-	rarest     int64                    // the rows of the least frequent value
-	negatives  int64                    // numbers below 0
-	infinite   [2]int64                 // the cells -inf and inf of a numeric column, which Numbers leaves out
-	unit       string                   // of measures such as 74 bhp
-	// unlistedAs is the data.read, if any, that gives the column its type where data.features does not list it.
-	unlistedAs cell.Reading
-	isLevels   bool         // the file marks it as categorical
-	dateless   bool         // its times have no date
-	values     *labelValues // nil once it is the label
-	keepsCase  bool         // as the label, it has classes that differ only in case, and clearly in their rows
-	marked     bool         // its markers, such as #DIV/0!, count as missing values
-	// asQuantity returns the column with its numbers read as such, if only the label can show that they are a quantity.
+	typed         *profile.TypedColumn // what its cells look like, and its type for a job
+	sample        profile.Cells
+	sampledValues func() []string // see setSample
+	position      int             // in Survey.Columns
+	reading       cell.Reading
+	mixed         bool              // some values are numbers, and some are not
+	decision      *coltype.Decision // nil if the type is obvious
+	mismatches    int64             // values that do not match the type, and make bad rows in training
+	rarest        int64             // the rows of the least frequent value
+	negatives     int64             // numbers below 0
+	infinite      [2]int64          // the cells -inf and inf of a numeric column, which Numbers leaves out
+	unit          string            // of measures such as 74 bhp
+	isLevels      bool              // the file marks it as categorical
+	dateless      bool              // its times have no date
+	values        *labelValues      // nil once it is the label
+	keepsCase     bool              // as the label, it has classes that differ only in case, and clearly in their rows
+	// asQuantity returns the column again, once the label has shown that its numbers are a quantity.
 	asQuantity func() Column
-	isMeasured bool             // the label has shown that its numbers are a quantity
-	overruled  string           // a warning that the label contradicts what the column looks like
 	idLabels   related.Relation // how the labels of equal values are related; zero unless testIDs has tested that
 	isLargeID  bool             // a job uses it only if data.features lists it
 }
@@ -70,7 +64,7 @@ type NumericStats struct {
 	Max       float64    `json:"max"`
 	Sum       float64    `json:"sum"`
 	Std       float64    `json:"std"`       // of the population
-	Quartiles [3]float64 `json:"quartiles"` // a value of the column each, or within 0.2 % if About
+	Quartiles [3]float64 `json:"quartiles"` // a value of the column each, of the sampled rows if About
 }
 
 // TimeStats describe a datetime column.

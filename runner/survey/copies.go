@@ -6,47 +6,48 @@ import (
 	"strings"
 
 	"parley/internal/diagnostics/related"
+	"parley/internal/feature/profile"
 	"parley/internal/linalg/buffer"
 )
 
-// A hashSampler keeps a sample of rows with a hash in place of each cell. Finding a row and its copy in one sample
-// takes more rows than a reservoirSampler has room for.
-type hashSampler struct {
-	reservoir
-	columns [][]uint32
-	taken   []takenRow // of the current batch, in order
+// A hashSample has a hash in place of each cell of some rows. Finding a row and its copy in one sample takes more rows
+// than a profile.Sample has room for.
+type hashSample struct {
+	selector profile.Selector
+	rows     []int64 // their positions in the dataset
+	columns  [][]uint32
+	taken    []int // the rows of the current batch
 }
 
-// takenRow is a row of a batch, and its place in a sample.
-type takenRow struct{ row, place int }
-
-func newHashSampler(columns int) *hashSampler {
-	const mostRows, mostCells = 1 << 17, 1 << 22
-	size := min(mostRows, max(leastSampleRows, mostCells/max(1, columns)))
-	return &hashSampler{reservoir: reservoir{size: uint64(size)}, columns: make([][]uint32, columns)}
+// newHashSample returns an empty sample of a table with so many columns and rows.
+func newHashSample(columns int, rows int64) *hashSample {
+	const leastRows, mostRows, mostCells = 100, 1 << 17, 1 << 22
+	size := min(mostRows, max(leastRows, mostCells/int64(max(1, columns))))
+	return &hashSample{selector: profile.NewSelector(size, rows), columns: make([][]uint32, columns)}
 }
 
-// begin offers the rows of a batch that are not to be skipped. first is the position of its row 0.
-func (s *hashSampler) begin(first int64, skip []bool) {
+// add samples the good rows of a batch. first is the position of its row 0.
+func (s *hashSample) add(in *profile.Counter, first int64) {
 	s.taken = s.taken[:0]
-	for row, skipped := range skip {
-		if skipped {
-			continue
+	for row, bad := range in.Bad {
+		if position := first + int64(row); !bad && s.selector.Takes(position) {
+			s.taken, s.rows = append(s.taken, row), append(s.rows, position)
 		}
-		if at := s.offer(first + int64(row)); at >= 0 {
-			s.taken = append(s.taken, takenRow{row, at})
+	}
+	for i, hashes := range s.columns {
+		for _, row := range s.taken {
+			hashes = append(hashes, uint32(profile.HashCell(&in.Batch.Columns[i], row)>>32))
 		}
+		s.columns[i] = hashes
 	}
 }
 
-// add stores a column of the rows that begin has taken. hashes is the result of cellHashes.
-func (s *hashSampler) add(column int, hashes []uint64) {
-	sample := s.columns[column]
-	sample = slices.Grow(sample, len(s.rows)-len(sample))[:len(s.rows)]
-	for _, t := range s.taken {
-		sample[t.place] = uint32(hashes[t.row] >> 32)
+// merge adds later rows.
+func (s *hashSample) merge(t *hashSample) {
+	s.rows = append(s.rows, t.rows...)
+	for i := range s.columns {
+		s.columns[i] = append(s.columns[i], t.columns[i]...)
 	}
-	s.columns[column] = sample
 }
 
 // rowCopies are copies of rows, as from overlapping exports or from oversampling a class.
@@ -67,7 +68,7 @@ func (d *jobDraft) findCopies() {
 		d.splitTime() != nil || d.counted || d.given.Data.Weight.AreCounts() {
 		return
 	}
-	rate := float64(len(s.hashed.rows)) / float64(s.hashed.seen)
+	rate := float64(len(s.hashed.rows)) / float64(s.typed.Sample.Seen)
 	t := related.Table{Labels: s.hashed.columns[s.Label.Values.position], Positions: s.hashed.rows,
 		Rate: rate / s.scale, NearRate: rate}
 	var names []string

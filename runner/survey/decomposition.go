@@ -52,7 +52,7 @@ func (d *jobDraft) chooseMatrix() {
 // largestCount returns the largest number in a table of counts, and 0 for a table with other numbers.
 func largestCount(columns []*Column) (largest float64) {
 	for _, c := range columns {
-		if c.isNumeric() && (!c.whole || c.Numbers.Min < 0) {
+		if c.isNumeric() && (c.Type != Integer || c.Numbers.Min < 0) {
 			return 0
 		} else if c.isNumeric() {
 			largest = max(largest, c.Numbers.Max)
@@ -75,7 +75,7 @@ func (c *Column) isMeasurement(largest float64) bool {
 	case Category:
 		return c.Numbers != nil && !c.isLevels && (c.Numbers.Min == 0 || c.Missing > 0) && c.Numbers.Max <= 2*largest
 	case Integer:
-		return !c.isRowNumber() && !(c.Distinct == c.Values && coltype.IsIDName(c.Name))
+		return c.typed.Content != coltype.OldRowNumbers && !(c.Distinct == c.Values && coltype.IsIDName(c.Name))
 	}
 	return c.Type == Number
 }

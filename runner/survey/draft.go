@@ -134,7 +134,7 @@ type jobDraft struct {
 	inputs     []*Column // all columns without another role
 	compressed []*Column // inputs whose logarithm or bin is the feature
 
-	idleKeys map[string]string // the partition keys that are not features, with the reasons
+	unused map[string]string // the ids, row numbers and partition keys that are not features, with the reasons
 }
 
 // jobFile returns the text of the job. It first decides on hashing, which depends on the features of the variant.

@@ -111,7 +111,7 @@ func TestDrafts(t *testing.T) {
 		{"some have no label", "csv", "x,target\n1.5,0\n2.5,\n3.5,1\n4,1,2\n", nil, []string{"quality: {max_bad_rows: 2}"}},
 		{"some have no number", "csv", "x,target\n1.5,0\n,1\n3.5,1\n4,0\n", nil, []string{"{numeric: x, transform: [standardize]}   # 1.5 to 4; missing in 25% of the rows"}},
 		{"constant, empty, id", "csv", "a,b,z,c,d,y\n" + strings.Join(repeat(30, "1,,z%[1]d,%[1]d,%[2]d,%[2]d\n"), ""), nil,
-			[]string{`# a is excluded: it is constant, "1"`, "# b is excluded: it is missing in every row", "# c is excluded: nearly every value is unique"}},
+			[]string{`# a is excluded: it is constant, "1"`, "# b is excluded: it is missing in every row", "# c is excluded: it numbers the rows"}},
 		{"no header", "tsv", "1\t2.5\n3\t4.5\n4\t5\n", []string{"click", "i 1"}, []string{`columns: [click, "i 1"]`, `{numeric: "i 1"`}},
 		{"names that YAML knows", "csv", "yes,null,y\n1,a,0\n2,b,1\n3,a,0\n", nil, []string{`numeric: "yes"`, `category: "null"`, `column: "y"`}},
 		{"documents", "jsonl", strings.Join(repeat(40, documents), ""), nil,

@@ -31,8 +31,8 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 		return "", "data.read ignores it"
 	case d.survey.continued != nil && read == "" && !slices.Contains(d.survey.continued, c.Name):
 		return "", "the model of model.init does not use it"
-	case d.idleKeys[c.Name] != "":
-		return "", d.idleKeys[c.Name]
+	case c.typed.IsKey && d.unused[c.Name] != "":
+		return "", d.unused[c.Name]
 	case d.isWhole(c):
 		return d.vector(c)
 	case d.survey.continued != nil: // the new rows do not decide, although they may be too few to vary
@@ -53,13 +53,11 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 		return "", "it is text, but not in data.text.field"
 	case d.variant != nil && c.Type == Text:
 		return "", "its words have not helped in validation"
-	case !c.isID() && c.isRowNumber() && !c.isMeasured:
-		return "", "it looks like the row numbers of an earlier table, which may have been sorted by the label"
-	case c.isID():
-		return "", "nearly every value is unique, like an id, so it does not generalize to other rows"
+	case d.unused[c.Name] != "":
+		return "", d.unused[c.Name]
 	case c.Type == Time:
 		return d.time(c)
-	case c.Type == Integer, c.Type == Number:
+	case c.reading.IsNumber():
 		return d.number(c)
 	case c.isUselessID():
 		return "", "it is an id whose rows do not have similar labels, so it would only make the model larger"
@@ -122,13 +120,13 @@ func (d *jobDraft) number(c *Column) (feature, note string) {
 	if c.mismatches > 0 {
 		note += "; " + c.describeNonNumeric() + ", so they count as missing"
 	}
-	if why := c.code; why != "" {
+	if why := c.typed.WhyCode(); why != "" {
 		note += "; " + why
 	}
 	if d.trees {
 		return fmt.Sprintf("{numeric: %s}", scalar(c.Name)), note
 	}
-	if far := c.magnitudes.Far(); far > 0 && slices.Contains(d.compressed, c) {
+	if far := c.typed.Magnitudes.Far(); far > 0 && slices.Contains(d.compressed, c) {
 		return fmt.Sprintf("{numeric: %s, bins: 10}", scalar(c.Name)),
 			note + fmt.Sprintf("; %s far from the rest, and bins predict the label better", plural(far, "number"))
 	}
@@ -185,18 +183,16 @@ func (c *Column) years() float64 {
 
 // dayMatters reports whether the sampled labels depend on the day of the month of a datetime column.
 func (d *jobDraft) dayMatters(c *Column) bool {
-	if !d.supervised() || c.sample.numbers == nil {
+	if !d.supervised() || c.sample.Numbers == nil {
 		return false
 	}
 	label, daily := &d.survey.Label.Values.sample, coltype.DailyLabels{}
 	for _, row := range d.trainingRows() {
-		y := coltype.ClassNumber([]byte(label.cells[row]))
-		if label.numbers != nil {
-			y = label.numbers[row]
+		y := coltype.ClassNumber([]byte(label.Texts[row]))
+		if label.Numbers != nil {
+			y = label.Numbers[row]
 		}
-		if seconds := c.sample.numbers[row]; seconds >= milliseconds {
-			daily.Add(int64(seconds/1000), y, 1)
-		} else if !math.IsNaN(seconds) {
+		if seconds := c.sample.Numbers[row]; !math.IsNaN(seconds) {
 			daily.Add(int64(seconds), y, 1)
 		}
 	}

@@ -5,25 +5,20 @@ import (
 	"strings"
 	"sync"
 
+	"parley/internal/feature/profile"
 	"parley/internal/parse/coltype"
 )
 
-// sampledValues returns up to a few thousand distinct values from all over the sampled rows, sorted. The caller must
-// not change them.
-func (c *Column) sampledValues() []string {
-	if c.sample.distinct == nil { // it has no sample
-		return nil
-	}
-	return c.sample.distinct()
-}
-
-// distinctValues returns a function that finds the sampledValues of some cells once.
-func distinctValues(cells []string) func() []string {
-	return sync.OnceValue(func() (values []string) {
+// setSample sets the sampled cells. c.sampledValues then returns up to a few thousand distinct ones from all over the
+// sampled rows, sorted. It finds them once, although each variant of a draft asks for them.
+func (c *Column) setSample(sample profile.Cells) {
+	cells := sample.Texts
+	c.sample = sample
+	c.sampledValues = sync.OnceValue(func() (values []string) {
 		const most = 4000
 		for row := 0; row < len(cells); row += 1 + len(cells)/most {
 			text := cells[row]
-			if end := strings.LastIndexAny(text, "|,;"); len(text) == shownBytes && end > 0 {
+			if end := strings.LastIndexAny(text, "|,;"); len(text) == profile.KeptBytes && end > 0 {
 				text = text[:end] // the sample has cut its last item
 			}
 			if text != "" {

@@ -10,6 +10,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
+	"parley/internal/parse/coltype"
 )
 
 // Column names and words that suggest a role in a table of user-item events. The most reliable names come first.
@@ -92,7 +93,7 @@ func (c *Column) isYesOrNo() bool {
 func (e *eventLog) isLikely() bool {
 	mayBeLabel := func(c *Column) bool {
 		switch {
-		case !c.canBeLabel() || namesTime(c.Name) && e.time == nil && c.Type == Integer:
+		case !c.canBeLabel() || coltype.IsTimeName(c.Name) && e.time == nil && c.Type == Integer:
 			return false
 		case c.isYesOrNo() || slices.Contains(labelNames, plainName(c.Name)):
 			return true

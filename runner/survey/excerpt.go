@@ -11,7 +11,6 @@ import (
 	"parley/datashard"
 	"parley/datashard/excerpt"
 	"parley/internal/job"
-	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
@@ -163,49 +162,6 @@ func (s *Survey) grow(counts ...*int64) {
 	for _, n := range counts {
 		*n = int64(math.Round(float64(*n) * s.scale))
 	}
-}
-
-// estimateDistinct estimates the distinct values of the whole data from an excerpt, in which the column has the given
-// numbers of distinct values and of cells. It counts the runs of each value instead of its rows, since a value that
-// fills one place of a sorted file says nothing about the others.
-func (t *valueCounter) estimateDistinct(distinct, cells int64, scale float64) int64 {
-	all := math.Round(float64(cells) * scale)
-	if t.isUnique() {
-		return int64(all)
-	}
-	var f [mostRuns + 1]float64
-	for i := range t.entries {
-		f[t.entries[i].runs]++
-	}
-	// A full table lacks the values whose runs all came late.
-	late := 1 - float64(t.lastInsert)/float64(t.cells)
-	for k, missed := 1, late; k < len(f) && t.sketch != nil; k++ {
-		f[k] /= 1 - missed
-		missed = float64(missed * late)
-	}
-	return int64(min(all, float64(distinct)+unseenValues(f[1], f[2], f[3], scale-1)))
-}
-
-// unseenValues estimates how many new values t further samples would have, if f1, f2 and f3 values occur once, twice
-// and three times in one. In Fisher's model of species the frequencies have a gamma distribution, which includes
-// Zipf's law: (k+1) f(k+1) / f(k) = (k+a) p. If they are even, p is 0, and Chao's estimator for a finite population
-// applies.
-func unseenValues(f1, f2, f3, t float64) float64 {
-	if f1 == 0 {
-		return 0
-	}
-	ratio := 2 * f2 / f1
-	p := min(1, 3*f3/max(1, f2)-ratio)
-	if p <= 0 {
-		return f1 / (ratio + 1/t)
-	}
-	a := cmp.Or(ratio/p-1, 1e-6)
-	return f1 * (1 - linalg.Exp(-a*linalg.Log(1+float64(p*t)))) / (a * p)
-}
-
-// isUnique reports whether no counted value has recurred.
-func (t *valueCounter) isUnique() bool {
-	return len(t.entries) > 0 && !slices.ContainsFunc(t.entries, func(e valueEntry) bool { return e.rows > 1 })
 }
 
 // allowedBadRows returns data.quality.max_bad_rows. After a sample it leaves room for three standard errors, and for

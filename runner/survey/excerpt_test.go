@@ -58,17 +58,6 @@ func TestExcerptEstimatesTheWholeData(t *testing.T) {
 	}
 }
 
-func TestDistinctEstimateWithAFullTable(t *testing.T) {
-	const cells, values = 100_000, 300_000
-	r, c := rand.New(rand.NewPCG(1, 2)), newColumnAccumulator("x", &memoryBudget{left: 40_000 * entryBytes})
-	for c.scale = 100; c.counter.cells < cells; c.counter.cells++ {
-		c.add(fmt.Append(nil, "u", r.IntN(values)))
-	}
-	if got := c.finish().Distinct; math.Abs(float64(got)/values-1) > 0.15 {
-		t.Errorf("got %d, want about %d", got, values)
-	}
-}
-
 func TestExcerptWithOneClassIsNotUsed(t *testing.T) {
 	s := takeExcerpt(t, "x,y", func(i int) string { return fmt.Sprintf("%d,%t", i%7, i == 5000) })
 	if s.IsSample() || s.Label.Values.Distinct != 2 {

@@ -1,17 +1,17 @@
 package survey
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
 	"strings"
 
 	"parley/internal/diagnostics/related"
+	"parley/internal/feature/profile"
+	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
-	"parley/internal/parse/coltype"
 	"parley/internal/parse/decimal"
 )
 
@@ -55,7 +55,7 @@ func (d *jobDraft) findGap() {
 	}
 	d.gap = splitGap{Gap: found, columns: key}
 	if found.Drift || found.Leaks {
-		d.gap.later = found.Drift && key[0].sample.numbers != nil && s.test() != nil && d.predictsLater(key[0])
+		d.gap.later = found.Drift && key[0].sample.Numbers != nil && s.test() != nil && d.predictsLater(key[0])
 		return
 	}
 	repeats, sure := s.testRepeats(key...)
@@ -76,33 +76,31 @@ func (d *jobDraft) maySplitBy(c *Column) bool {
 // mayCountPeriods reports whether a column numbers the rows, as the months of a single series do. It is no feature then,
 // but the rows may drift with it. That excludes columns that are declared as ids or row numbers by their names.
 func (c *Column) mayCountPeriods() bool {
-	return c.Type == ID && c.sample.numbers != nil && checkColumnName(c.Name) == "" &&
-		!coltype.IsIDName(c.Name) && !rowNumberName.MatchString(plainName(c.Name))
+	return c.typed.MayCountPeriods(c.typed.Type) && checkColumnName(c.Name) == ""
 }
 
 // relatedSample returns some columns in the sampled rows that have a label.
 func (s *Survey) relatedSample(columns []*Column) *related.Sample {
 	label := s.Label.Values
-	rows := label.sample.present()
-	slices.SortFunc(rows, func(a, b int) int { return cmp.Compare(s.sampled[a], s.sampled[b]) })
+	rows := label.sample.Present()
 	// The runs of an excerpt mostly have whole groups, so its own rows are the population.
-	sample := &related.Sample{Classes: label.sample.numbers == nil || label.Distinct == 2,
-		Rate: float64(len(s.sampled)) / float64(s.hashed.seen)}
-	if label.sample.numbers == nil {
-		sample.Labels = buffer.Map(rows, func(row int) float64 { return float64(valueKey(label.sample.cells[row])) })
+	sample := &related.Sample{Classes: label.sample.Numbers == nil || label.Distinct == 2,
+		Rate: float64(len(s.sampled)) / float64(s.typed.Sample.Seen)}
+	if label.sample.Numbers == nil {
+		sample.Labels = buffer.Map(rows, func(row int) float64 { return float64(valueKey(label.sample.Texts[row])) })
 	} else {
-		sample.Labels = pick(label.sample.numbers, rows)
+		sample.Labels = pick(label.sample.Numbers, rows)
 	}
 	for _, c := range columns {
-		column := related.Column{Categorical: c.sample.numbers == nil}
+		column := related.Column{Categorical: c.sample.Numbers == nil}
 		if column.Categorical {
-			column.Cells = buffer.Map(rows, func(row int) uint32 { return valueKey(c.sample.cells[row]) })
+			column.Cells = buffer.Map(rows, func(row int) uint32 { return valueKey(c.sample.Texts[row]) })
 		} else {
-			column.Numbers = pick(c.sample.numbers, rows)
+			column.Numbers = pick(c.sample.Numbers, rows)
 			column.Cells = buffer.Map(column.Numbers, numberKey)
 		}
 		if column.Categorical && c.Numbers != nil {
-			column.Numbers = pick(newSample(c.sample.cells, cell.AsNumber).numbers, rows)
+			column.Numbers = pick(profile.ReadCells(c.sample.Texts, cell.AsNumber).Numbers, rows)
 		}
 		sample.Columns = append(sample.Columns, column)
 	}
@@ -114,7 +112,7 @@ func valueKey(text string) uint32 {
 	if x, ok := decimal.Float64([]byte(text)); ok && math.Abs(x) < 1<<53 {
 		return numberKey(x)
 	} else if text != "" {
-		return uint32(hashOf([]byte(text))>>32) | 1
+		return uint32(profile.HashText([]byte(text))>>32) | 1
 	}
 	return 0
 }
@@ -124,15 +122,15 @@ func numberKey(x float64) uint32 {
 	if math.IsNaN(x) {
 		return 0
 	}
-	return uint32(scramble(math.Float64bits(x))>>32) | 1
+	return uint32(linalg.Mix(math.Float64bits(x))>>32) | 1
 }
 
 // rowKeys returns a hash of the cells that each sampled row has in the columns of these names.
 func (s *Survey) rowKeys(columns ...*Column) []uint64 {
 	keys := make([]uint64, len(s.sampled))
 	for _, c := range columns {
-		for row, text := range s.column(c.Name).sample.cells {
-			keys[row] = scramble(keys[row] + uint64(valueKey(text)))
+		for row, text := range s.column(c.Name).sample.Texts {
+			keys[row] = linalg.Mix(keys[row] + uint64(valueKey(text)))
 		}
 	}
 	return keys

@@ -88,23 +88,6 @@ func TestDraftsOfMarkers(t *testing.T) {
 	wantDraft(t, "recurring", recurring(func(code int) float64 { return float64(code) }), []string{"{numeric: x}"})
 }
 
-func TestMarkersBeyondTheCountedValues(t *testing.T) {
-	c := newColumnAccumulator("x", &memoryBudget{})
-	for i := range 300 {
-		c.add(fmt.Append(nil, i, ".5"))
-	}
-	for range 100 {
-		c.add([]byte("#VALUE!"))
-	}
-	got := c.finish()
-	if got.Type != Number || got.mismatches != 100 {
-		t.Errorf("%s with %d unreadable cells", got.Type, got.mismatches)
-	}
-	if !strings.Contains(got.decision.Why, `"#VALUE!"`) {
-		t.Errorf("the note lacks the marker: %s", got.decision.Why)
-	}
-}
-
 func TestDraftsOfLabelsInTwoCases(t *testing.T) {
 	vowels := tableOf("x,y", func(r *rand.Rand, row int) string {
 		return fmt.Sprintf("%.2f,%s", 3*float64(row%3)+r.NormFloat64(), []string{"hid", "hId", "had"}[row%3])

@@ -4,11 +4,13 @@ import (
 	"context"
 	"math"
 	"slices"
+	"sync"
 
 	"parley/datashard"
 	"parley/datashard/excerpt"
 	"parley/internal/diagnostics/related"
 	"parley/internal/feature/fitting"
+	"parley/internal/feature/profile"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
 	"parley/internal/rows/table"
@@ -22,10 +24,10 @@ import (
 // unique is only tested if it is named like an id, since the runs of an excerpt can miss the repeats of a panel.
 func (s *Survey) needsIDTest(c *Column) bool {
 	recurs := c.Type == Category || c.Type == ID && s.IsSample() && coltype.IsIDName(c.Name)
-	if !recurs || c.Distinct <= maxDistinct || c.reading != cell.AsCategory || checkColumnName(c.Name) != "" {
+	if !recurs || c.Distinct <= profile.MostValues || c.reading != cell.AsCategory || checkColumnName(c.Name) != "" {
 		return false
 	}
-	cells := pick(c.sample.cells, c.sample.present())
+	cells := pick(c.sample.Texts, c.sample.Present())
 	distinct := len(slices.Compact(slices.Sorted(slices.Values(cells))))
 	return 5*distinct > 4*len(cells)
 }
@@ -44,6 +46,7 @@ func (p Profiler) testIDs(ctx context.Context, s *Survey, options datashard.Opti
 		return nil
 	}
 	var labels []float64
+	var observing sync.Mutex
 	ids := map[string][]uint64{}
 	again := Profiler{Progress: func(_ string, share float64) { p.Progress("testing the ids", share) }}
 	again.Limit = excerpt.Limit{Rows: moreRows * DraftLimit.Rows, Cells: moreRows * DraftLimit.Cells,
@@ -52,11 +55,12 @@ func (p Profiler) testIDs(ctx context.Context, s *Survey, options datashard.Opti
 		again.Limit.Rows = min(again.Limit.Rows, s.Rows*9/10)
 	}
 	again.observe = func(name string, cells *table.Column, first int64, skip []bool) {
-		// An excerpt may be given up, and the rows then begin again.
+		observing.Lock()
+		defer observing.Unlock()
 		if name == label.Name {
-			labels = label.appendLevels(labels[:first], cells, skip)
+			labels = placeAt(labels, int(first), label.levels(cells, skip))
 		} else {
-			ids[name] = appendIDs(ids[name][:first], cells, skip)
+			ids[name] = placeAt(ids[name], int(first), hashIDs(cells, first, skip))
 		}
 	}
 	larger, err := again.Profile(ctx, source, options)
@@ -67,7 +71,7 @@ func (p Profiler) testIDs(ctx context.Context, s *Survey, options datashard.Opti
 		c, other := s.column(name), larger.column(name)
 		c.idLabels = related.GroupBy(ids[name]).Relate(labels, !label.isQuantity(), 1)
 		if s.IsSample() && other != nil && other.Type == Category {
-			c.Type, c.Distinct = Category, other.Distinct
+			c.Type, c.Distinct, c.typed.Content = Category, other.Distinct, coltype.Ordinary
 		}
 	}
 	return nil
@@ -93,12 +97,20 @@ func (d *jobDraft) idGain() (most float64) {
 	return most
 }
 
-// appendIDs appends a hash of each cell. Rows without a value get different ones.
-func appendIDs(ids []uint64, cells *table.Column, skip []bool) []uint64 {
+// placeAt copies values to a position of a list, which grows as needed.
+func placeAt[T any](list []T, at int, values []T) []T {
+	list = append(list, make([]T, max(0, at+len(values)-len(list)))...)
+	copy(list[at:], values)
+	return list
+}
+
+// hashIDs returns a hash of each cell of the rows from first on. Rows without a value get different ones.
+func hashIDs(cells *table.Column, first int64, skip []bool) []uint64 {
+	ids := make([]uint64, len(skip))
 	for row, skipped := range skip {
-		ids = append(ids, uint64(len(ids)))
+		ids[row] = uint64(first) + uint64(row)
 		if !skipped && !cells.IsMissing(row) {
-			ids[len(ids)-1] = cellHash(cells, row)
+			ids[row] = profile.HashCell(cells, row)
 		}
 	}
 	return ids
@@ -107,17 +119,19 @@ func appendIDs(ids []uint64, cells *table.Column, skip []bool) []uint64 {
 // isQuantity reports whether a label has too many numbers to compare them as classes.
 func (c *Column) isQuantity() bool { return c.isNumeric() && c.Distinct > fewClasses }
 
-// appendLevels appends a number for each cell of a label, or NaN if it has no value. For a quantity, that is the number
+// levels returns a number for each cell of a label, or NaN if it has no value. For a quantity, that is the number
 // of quartiles below it, so that a few huge labels do not hide the agreement of all others.
-func (c *Column) appendLevels(levels []float64, cells *table.Column, skip []bool) []float64 {
+func (c *Column) levels(cells *table.Column, skip []bool) (levels []float64) {
+	var text []byte
 	for row, skipped := range skip {
 		level := math.NaN()
 		switch {
 		case skipped || cells.IsMissing(row):
 		case !c.isQuantity():
-			level = float64(cellHash(cells, row))
+			level = float64(profile.HashCell(cells, row))
 		default:
-			if x, ok := c.reading.Number(cells.Cell(row)); ok {
+			text = cells.AppendText(text[:0], row)
+			if x, ok := c.reading.Number(text); ok {
 				below, _ := slices.BinarySearch(c.Numbers.Quartiles[:], x)
 				level = float64(below)
 			}

@@ -93,21 +93,17 @@ func (w *jobWriter) readings(listed bool) {
 		r := cell.Undecided
 		if _, limits := c.reading.CutLimits(); limits && c.unit == "" || c.reading == cell.Duration {
 			r = c.reading
-		} else if c.marked && (isLabel && d.givenMap() == nil || !listed || c.reading.HasFormat()) {
+		} else if c.typed.Marked && (isLabel && d.givenMap() == nil || !listed || c.reading.HasFormat()) {
 			r = c.reading // the markers may hide it
 		} else if isLabel && c.mixed && !d.mapsLabel() && d.goal.option == "" {
 			r = cell.AsCategory
-		} else if !listed && !isLabel && c.unlistedAs != r && slices.Contains(d.inputs, c) {
-			r = c.unlistedAs
 		}
-		if !listed && d.isWhole(c) {
-			entries = append(entries, scalar(c.vector)+": number")
-		} else if r != cell.Undecided && d.survey.continued == nil {
+		if r != cell.Undecided && d.survey.continued == nil {
 			entries = append(entries, scalar(c.Name)+": "+scalar(string(r)))
 		}
 	}
 	if entries != nil {
-		w.line("  read: {%s}   # how these cells are read", strings.Join(slices.Compact(entries), ", "))
+		w.line("  read: {%s}   # how these cells are read", strings.Join(entries, ", "))
 	}
 }
 

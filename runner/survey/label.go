@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"parley/internal/feature"
+	"parley/internal/feature/profile"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
@@ -22,8 +23,6 @@ var (
 	amountNames = strings.Fields("delay saleprice income price rating stars score quality sales charges count category result")
 	labelNames  = slices.Concat(outcomeNames, amountNames)
 	traitWords  = strings.Fields("name title sex gender age year city country state region origin zip has")
-	// serialWords end the names of identifiers, such as InvoiceNo.
-	serialWords = strings.Fields("no nr code invoice")
 )
 
 // maxClasses is the most categories that a label may have, unless the user names it.
@@ -58,7 +57,7 @@ func (s *Survey) likelyLabel() (c *Column, why string) {
 		return able[i], byName
 	}
 	amount := firstNamed(able, amountNames)
-	able = slices.DeleteFunc(able, func(c *Column) bool { return s.isFolderKey(c) || c.namedExposure() || c.namedWeight() })
+	able = slices.DeleteFunc(able, func(c *Column) bool { return c.typed.IsKey || c.namedExposure() || c.namedWeight() })
 	if len(able) == 0 {
 		return amount, byName
 	}
@@ -93,15 +92,10 @@ func firstNamed(columns []*Column, names []string) *Column {
 	return nil
 }
 
-func (s *Survey) isFolderKey(c *Column) bool {
-	return slices.ContainsFunc(s.Columns[len(s.Columns)-s.folders:], func(k Column) bool { return k.Name == c.Name })
-}
-
 // isTrait reports whether a column is more likely an attribute or an identifier of the rows than their label.
 func (c *Column) isTrait() bool {
 	rareClasses := c.Type == Category && c.Distinct > fewClasses && 5*c.Distinct > c.Values
-	words := coltype.NameWords(c.Name)
-	numbered := c.Distinct > fewClasses && len(words) > 0 && slices.Contains(serialWords, words[len(words)-1])
+	numbered := c.Distinct > fewClasses && coltype.IsSerialName(c.Name)
 	return rareClasses || numbered || c.hasWord(traitWords) || coltype.IsIDName(c.Name)
 }
 
@@ -160,12 +154,7 @@ func (s *Survey) labelled() bool {
 
 // plainName lowers the case of a name, and strips punctuation and the prefix of labels such as is_fraud.
 func plainName(name string) string {
-	name = strings.Map(func(r rune) rune {
-		if unicode.IsLetter(r) || unicode.IsDigit(r) {
-			return unicode.ToLower(r)
-		}
-		return -1
-	}, name)
+	name = coltype.PlainName(name)
 	if short, ok := strings.CutPrefix(name, "is"); ok && slices.Contains(labelNames, short) {
 		return short
 	}
@@ -191,7 +180,7 @@ func (c *Column) canBeLabelWith(mostClasses int64) bool {
 // canBeClass reports whether a job can name a value in data.label.map, where * has
 // a meaning of its own.
 func (v *ValueCount) canBeClass() bool {
-	return v.size <= shownBytes && v.Text != "*" && utf8.ValidString(v.Text) && !strings.ContainsFunc(v.Text, unicode.IsControl)
+	return v.size <= profile.KeptBytes && v.Text != "*" && utf8.ValidString(v.Text) && !strings.ContainsFunc(v.Text, unicode.IsControl)
 }
 
 // checkColumnName says why a job cannot name a column, if it cannot.

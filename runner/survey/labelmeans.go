@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/feature/profile"
+	"parley/internal/feature/screening"
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 )
@@ -41,19 +43,19 @@ func (d *jobDraft) labelMeans() *labelMeans {
 	columns = append(columns, d.texts...)
 	ranks := make([][]float64, len(columns))
 	for i, c := range columns {
-		ranks[i] = standardized(ranksOf(c.sample.numbers))
+		ranks[i] = standardized(screening.Ranks(c.sample.Numbers))
 	}
 	for _, row := range d.trainingRows() {
 		for i, c := range columns {
-			if c.sample.numbers != nil {
+			if c.sample.Numbers != nil {
 				m.row[i%sketchSize] += ranks[i][row]
 				continue
 			}
-			for word := range strings.FieldsSeq(c.sample.cells[row]) {
-				m.row[scramble(hashOf([]byte(word))+uint64(i))%sketchSize]++
+			for word := range strings.FieldsSeq(c.sample.Texts[row]) {
+				m.row[linalg.Mix(profile.HashText([]byte(word))+uint64(i))%sketchSize]++
 			}
 		}
-		m.endRow(label.numbers[row])
+		m.endRow(label.Numbers[row])
 	}
 	return m
 }

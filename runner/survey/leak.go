@@ -15,13 +15,13 @@ const (
 // findLeaks lists the columns that alone predict the label almost perfectly.
 func (s *Survey) findLeaks() {
 	label := s.Label.Values
-	rows := label.sample.present()
+	rows := label.sample.Present()
 	regression := label.isNumeric() && label.Distinct > 2
 	var target *leakage.Target
 	if regression {
-		target = leakage.ForNumbers(pick(label.sample.numbers, rows))
+		target = leakage.ForNumbers(pick(label.sample.Numbers, rows))
 	} else {
-		target = leakage.ForClasses(pick(label.sample.cells, rows))
+		target = leakage.ForClasses(pick(label.sample.Texts, rows))
 	}
 	if target.Minority() < leakRows {
 		return
@@ -33,15 +33,15 @@ func (s *Survey) findLeaks() {
 		case c == label, c.isID(), c.Type == Unread, regression && c.datesRows(): // a trend is no leak
 			continue
 		case c.Type == Text: // only test whether the text is missing
-			cells := pick(c.sample.cells, rows)
+			cells := pick(c.sample.Texts, rows)
 			for row, text := range cells {
 				cells[row] = strconv.FormatBool(text == "")
 			}
 			left = target.ErrorByCategories(cells)
-		case c.sample.numbers != nil:
-			left = target.ErrorByNumbers(pick(c.sample.numbers, rows))
+		case c.sample.Numbers != nil:
+			left = target.ErrorByNumbers(pick(c.sample.Numbers, rows))
 		default:
-			left = target.ErrorByCategories(pick(c.sample.cells, rows))
+			left = target.ErrorByCategories(pick(c.sample.Texts, rows))
 		}
 		if left <= leakError*target.NullError() {
 			s.Label.Leaks = append(s.Label.Leaks, c.Name)

@@ -26,7 +26,7 @@ func TestWhichColumnsHaveAUnit(t *testing.T) {
 		{all("%d sq ft"), "sq ft"}, {all("%d km/h"), "km/h"}, {all("%dm"), "m"},
 		{except(all("%d mg/l"), "<5 mg/l"), "mg/l"},
 		{except(all("%d bhp"), "0"), "bhp"}, {except(all("%d bhp"), " bhp"), "bhp"}, {except(all("%d bhp"), "NA"), "bhp"},
-		{except(all("%d kmpl"), "17 km/kg"), ""}, {except(all("%d bhp"), "unknown"), ""}, {except(all("%d bhp"), "$5"), ""},
+		{except(all("%d kmpl"), "17 km/kg"), ""}, {except(all("%d bhp"), "$5"), ""},
 		{all("%dA"), ""}, {all("2%dB"), ""}, {all("%dth"), ""}, {all("19%ds"), ""}, {all("%d Main St"), ""}, {all("%d Broadway"), ""},
 		{all("0%d AB"), ""}, {all("%dNm@ 2000rpm"), ""}, {all("%d-99 kg"), ""}, {all("1.0%d km"), ""},
 		{func(i int) string { return fmt.Sprintf("%d months", 36+i%2*24) }, ""},

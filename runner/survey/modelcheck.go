@@ -6,6 +6,7 @@ import (
 
 	"gonum.org/v1/gonum/stat"
 
+	"parley/internal/feature/screening"
 	"parley/internal/linalg"
 )
 
@@ -42,7 +43,7 @@ func (d *jobDraft) newModelCheck() *modelCheck {
 func (m *modelCheck) design(compressed []*Column, both bool) [][]float64 {
 	x := [][]float64{slices.Repeat([]float64{1}, len(m.rows))}
 	for _, c := range compressed {
-		numbers := pick(c.sample.numbers, m.rows)
+		numbers := pick(c.sample.Numbers, m.rows)
 		x = append(x, standardized(c.compress(numbers)))
 		if both {
 			x = append(x, standardized(numbers))
@@ -50,8 +51,8 @@ func (m *modelCheck) design(compressed []*Column, both bool) [][]float64 {
 	}
 	room := min(maxFeatures, len(m.rows)/5)
 	for _, c := range m.inputs {
-		if c.sample.numbers != nil && !c.huge() && !slices.Contains(compressed, c) && len(x) < room {
-			x = append(x, standardized(pick(c.sample.numbers, m.rows)))
+		if c.sample.Numbers != nil && !c.huge() && !slices.Contains(compressed, c) && len(x) < room {
+			x = append(x, standardized(pick(c.sample.Numbers, m.rows)))
 		}
 	}
 	for _, c := range m.inputs {
@@ -60,7 +61,7 @@ func (m *modelCheck) design(compressed []*Column, both bool) [][]float64 {
 		}
 		for _, v := range c.Top[1:] {
 			if len(x) < room && 50*v.Rows >= c.Values {
-				x = append(x, oneHot(pick(c.sample.cells, m.rows), v.Text))
+				x = append(x, screening.OneHot(pick(c.sample.Texts, m.rows), v.Text))
 			}
 		}
 	}
@@ -70,26 +71,15 @@ func (m *modelCheck) design(compressed []*Column, both bool) [][]float64 {
 // compressible reports whether a column's large values may dominate a linear model, so that a logarithm or bins are
 // worth testing. A handful of outliers does not count, since training removes them.
 func (c *Column) compressible() bool {
-	return c.isNumeric() && !c.huge() && (c.magnitudes.ManyFar() || c.magnitudes.Far() == 0 && c.longTail())
+	return c.isNumeric() && !c.huge() && (c.typed.Magnitudes.ManyFar() || c.typed.Magnitudes.Far() == 0 && c.longTail())
 }
 
 // compress returns the logarithms of numbers, or, if there are many outliers, their ranks as a proxy for bins.
 func (c *Column) compress(xs []float64) []float64 {
-	if !c.magnitudes.ManyFar() {
+	if !c.typed.Magnitudes.ManyFar() {
 		return logs(xs)
 	}
-	return ranksOf(xs)
-}
-
-// ranksOf returns the position of each number among the sorted ones. NaN stays NaN.
-func ranksOf(xs []float64) []float64 {
-	sorted, ranks := slices.Sorted(slices.Values(xs)), slices.Clone(xs)
-	for i, x := range xs {
-		if rank, _ := slices.BinarySearch(sorted, x); !math.IsNaN(x) {
-			ranks[i] = float64(rank)
-		}
-	}
-	return ranks
+	return screening.Ranks(xs)
 }
 
 // logs returns ln(x + 1) of each number.
@@ -103,35 +93,25 @@ func logs(xs []float64) []float64 {
 	return out
 }
 
-func oneHot(cells []string, value string) []float64 {
-	out := make([]float64, len(cells))
-	for i, cell := range cells {
-		if cell == value {
-			out[i] = 1
-		}
-	}
-	return out
-}
-
 // models fits small models that approximate the job's model: one-versus-rest models of the most frequent classes for
 // softmax, and otherwise a single one.
 func (m *modelCheck) models(x [][]float64) (all []*sampleModel) {
 	switch m.kind {
 	case "linear":
-		all = append(all, fitModel("squared", x, standardized(pick(m.label.sample.numbers, m.rows)), nil))
+		all = append(all, fitModel("squared", x, standardized(pick(m.label.sample.Numbers, m.rows)), nil))
 	case "poisson":
 		var exposure []float64
 		if m.exposure != nil {
-			exposure = pick(m.exposure.sample.numbers, m.rows)
+			exposure = pick(m.exposure.sample.Numbers, m.rows)
 		}
-		all = append(all, fitModel("poisson", x, pick(m.label.sample.numbers, m.rows), exposure))
+		all = append(all, fitModel("poisson", x, pick(m.label.sample.Numbers, m.rows), exposure))
 	default:
 		classes := m.label.Top[:1]
 		if m.kind == "softmax" {
 			classes = m.label.Top[:testedClasses]
 		}
 		for _, v := range classes {
-			all = append(all, fitModel("logistic", x, oneHot(pick(m.label.sample.cells, m.rows), v.Text), nil))
+			all = append(all, fitModel("logistic", x, screening.OneHot(pick(m.label.sample.Texts, m.rows), v.Text), nil))
 		}
 	}
 	return all
@@ -169,7 +149,7 @@ func (m *modelCheck) chooseCompressed() (chosen []*Column) {
 // Poisson model with some compressed inputs, as where the effects on a count add up. The kind must be poisson.
 func (m *modelCheck) linearFitsBetter(compressed []*Column) bool {
 	poisson := m.models(m.design(compressed, false))[0]
-	linear := fitModel("squared", m.design(nil, false), pick(m.label.sample.numbers, m.rows), nil)
+	linear := fitModel("squared", m.design(nil, false), pick(m.label.sample.Numbers, m.rows), nil)
 	gains := make([]float64, len(m.rows))
 	for i := range gains {
 		a, b := poisson.residuals[i], linear.residuals[i]

@@ -5,6 +5,7 @@ import (
 	"io"
 	"path"
 
+	"parley/internal/feature/profile"
 	"parley/internal/report/chart"
 )
 
@@ -166,7 +167,7 @@ func (c *Column) ends(write func(float64) string) (from, to string) {
 func (c *Column) valueChart() chart.HTML {
 	var bars chart.Bars
 	for _, v := range c.Top[:min(8, len(c.Top))] {
-		bars.Rows = append(bars.Rows, chart.Bar{Label: short(v.Text, shownBytes), Tip: plural(v.Rows, "row"),
+		bars.Rows = append(bars.Rows, chart.Bar{Label: short(v.Text, profile.KeptBytes), Tip: plural(v.Rows, "row"),
 			Values: []float64{float64(v.Rows)}, Texts: []string{percent(v.Rows, c.Values)}})
 	}
 	return bars.HTML()

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/feature/profile"
+	"parley/internal/feature/screening"
 	"parley/internal/job"
 	"parley/internal/job/kind"
 	"parley/internal/linalg"
@@ -46,12 +48,12 @@ func (d *jobDraft) sampledMatrix() (columns [][]float64) {
 	ignored, standardizes := d.listed(func(f job.Feature) string { return f.Ignore }), d.standardizes()
 	for _, c := range numbers {
 		if !slices.Contains(ignored, c) {
-			columns = append(columns, c.sample.filled(standardizes))
+			columns = append(columns, filled(c.sample, standardizes))
 		}
 	}
 	for _, c := range categories {
 		for _, v := range c.Top {
-			columns = append(columns, oneHot(c.sample.cells, v.Text))
+			columns = append(columns, screening.OneHot(c.sample.Texts, v.Text))
 		}
 	}
 	return columns
@@ -74,11 +76,11 @@ func (d *jobDraft) listed(key func(job.Feature) string) []*Column {
 }
 
 // filled returns the sampled numbers or booleans, with their mean in place of all other cells.
-func (s *sampledColumn) filled(standardize bool) []float64 {
-	values := slices.Clone(s.numbers)
+func filled(s profile.Cells, standardize bool) []float64 {
+	values := slices.Clone(s.Numbers)
 	if values == nil {
 		digits := strings.NewReplacer("false", "0", "true", "1")
-		values = buffer.Map(s.cells, func(text string) float64 {
+		values = buffer.Map(s.Texts, func(text string) float64 {
 			if x, ok := decimal.Float64([]byte(digits.Replace(strings.ToLower(text)))); ok {
 				return x
 			}
@@ -141,7 +143,7 @@ type sparseSketch struct {
 func (s *sparseSketch) add(columns []uint32, values []float32) {
 	row := s.rows
 	if row >= sketchSize {
-		row = scramble(row) % sketchSize
+		row = linalg.Mix(row) % sketchSize
 	}
 	s.rows++
 	s.counts[row]++

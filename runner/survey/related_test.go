@@ -231,30 +231,3 @@ func TestValuesOfTheTestDataChooseTheSplit(t *testing.T) {
 		}
 	}
 }
-
-// Each place of the sample has the cells of the row that the reservoir has put there last.
-func TestHashSampler(t *testing.T) {
-	const batchRows = 50
-	s := newHashSampler(2)
-	s.size = 70
-	hashOf := func(position int64, column int) uint64 { return scramble(uint64(2*position) + uint64(column)) }
-	for first := int64(0); first < 6*batchRows; first += batchRows {
-		skip := make([]bool, batchRows)
-		skip[7] = true
-		s.begin(first, skip)
-		for column := range s.columns {
-			var hashes []uint64
-			for row := range int64(batchRows) {
-				hashes = append(hashes, hashOf(first+row, column))
-			}
-			s.add(column, hashes)
-		}
-	}
-	for column, sample := range s.columns {
-		for place, position := range s.rows {
-			if sample[place] != uint32(hashOf(position, column)>>32) || position%batchRows == 7 {
-				t.Fatalf("column %d: place %d does not have row %d, or that was to be skipped", column, place, position)
-			}
-		}
-	}
-}

@@ -24,7 +24,7 @@ var (
 
 // hasWord reports whether the name of the column has one of some words.
 func (c *Column) hasWord(words []string) bool {
-	return slices.ContainsFunc(coltype.NameWords(c.Name), func(w string) bool { return slices.Contains(words, w) })
+	return coltype.HasWord(c.Name, words)
 }
 
 func (c *Column) isNumeric() bool { return c.Type == Integer || c.Type == Number }
@@ -47,7 +47,7 @@ func (c *Column) isFactor() bool {
 func (c *Column) isCount(exposed bool) bool {
 	n := c.Numbers
 	switch {
-	case !c.isNumeric() || !c.whole || n.Min < 0:
+	case c.Type != Integer || n.Min < 0:
 		return false
 	case c.hasWord(countWords):
 		return c.Distinct > 2 || exposed
@@ -73,7 +73,7 @@ func (d *jobDraft) assign() {
 			d.inputs = append(d.inputs, c)
 		}
 	}
-	d.findIdleKeys()
+	d.findUnused()
 	informs := func(c *Column) bool { return c.Type != ID && d.isFeature(c) }
 	needsText := len(d.texts) == 0 && s.continued == nil && (!d.supervised() || !slices.ContainsFunc(d.inputs, informs))
 	if needsText { // short documents look like ids
@@ -100,7 +100,7 @@ func (d *jobDraft) assignFactor(c *Column) bool {
 		if label.mayRiseWith(c) {
 			d.exposure = c
 		} else {
-			c.overruled = fmt.Sprintf("column %s is a feature, since the label does not rise with it as with an "+
+			c.typed.Doubt = fmt.Sprintf("column %s is a feature, since the label does not rise with it as with an "+
 				"exposure. If it is one, add data.exposure=%s", oneLine(c.Name), scalar(c.Name))
 		}
 	case needsWeight && !ranks(d.given) && d.survey.countsRows(c, label):
@@ -117,8 +117,8 @@ func (d *jobDraft) assignFactor(c *Column) bool {
 func (c *Column) mayRiseWith(exposure *Column) bool {
 	const leastShare, standardErrors = 0.2, 3
 	var rows, exposures, counts, squares [2]float64
-	for _, row := range c.sample.present() {
-		x, y := exposure.sample.numbers[row], c.sample.numbers[row]
+	for _, row := range c.sample.Present() {
+		x, y := exposure.sample.Numbers[row], c.sample.Numbers[row]
 		half := 0
 		if x > exposure.Numbers.Quartiles[1] {
 			half = 1
@@ -175,11 +175,11 @@ func (s *Survey) countsRows(c, label *Column) bool {
 		return false
 	}
 	g := datastats.NewGrouping()
-	for row, weight := range c.sample.cells {
-		cells := datastats.GroupedRow{Label: []byte(label.sample.cells[row]), Weight: []byte(weight)}
+	for row, weight := range c.sample.Texts {
+		cells := datastats.GroupedRow{Label: []byte(label.sample.Texts[row]), Weight: []byte(weight)}
 		for i := range s.Columns {
 			if other := &s.Columns[i]; other != c && other != label && !other.isID() && other.Name != "" {
-				cells.Features = append(append(cells.Features, other.sample.cells[row]...), 0)
+				cells.Features = append(append(cells.Features, other.sample.Texts[row]...), 0)
 			}
 		}
 		g.Add(cells)

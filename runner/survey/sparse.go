@@ -6,8 +6,12 @@ import (
 	"strconv"
 
 	"parley/datashard"
+	"parley/internal/feature"
+	"parley/internal/feature/profile"
+	"parley/internal/parse/coltype"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // SparseStats describe a dataset of sparse rows.
@@ -31,12 +35,14 @@ type SparseStats struct {
 
 // sparseAccumulator accumulates the statistics of sparse rows.
 type sparseAccumulator struct {
-	out            SparseStats
-	seen           []uint64 // bit set of columns
-	labels, perRow *columnAccumulator
-	text           []byte
-	sketch         *sparseSketch
-	means          *labelMeans
+	out     SparseStats
+	seen    []uint64       // bit set of columns
+	profile *profile.Table // of two columns: the labels, and the nonzeros of each row
+	binding feature.Binding
+	in      profile.Counter
+	text    []byte
+	sketch  *sparseSketch
+	means   *labelMeans
 }
 
 // profileSparse profiles sparse rows unit by unit. Fit first finds a unit's bad rows, which are quarantined so that the
@@ -47,8 +53,9 @@ func (s *Survey) profileSparse(ctx context.Context, d *datashard.Scanner, loader
 	if err != nil {
 		return err
 	}
-	room := newBudget()
-	sums := sparseAccumulator{labels: newColumnAccumulator("label", room), perRow: newColumnAccumulator("nonzeros", room)}
+	names := []string{"label", "nonzeros"}
+	sums := sparseAccumulator{profile: newProfile(names, coltype.Profile{}, m.Rows)}
+	sums.binding = (&feature.Config{Rules: feature.Rules}).Bind(names)
 	s.sketch, s.means = new(sparseSketch), &labelMeans{sums: map[float64][]float64{}}
 	sums.sketch, sums.means = s.sketch, s.means
 	sums.out.Least, sums.out.Most = math.Inf(1), math.Inf(-1)
@@ -83,6 +90,7 @@ func (s *Survey) profileSparse(ctx context.Context, d *datashard.Scanner, loader
 }
 
 func (s *sparseAccumulator) add(rows *batch.CSR, m *plan.Manifest) {
+	b := table.Batch{Columns: []table.Column{{Kind: table.Text}, {Kind: table.Number}}}
 	for i := range rows.Rows() {
 		if m.IsBad(rows.FirstRow + int64(i)) {
 			continue
@@ -90,9 +98,9 @@ func (s *sparseAccumulator) add(rows *batch.CSR, m *plan.Manifest) {
 		from, to := rows.Offsets[i], rows.Offsets[i+1]
 		s.sketch.add(rows.Columns[from:to], rows.Values[from:to])
 		s.text = appendLabel(s.text[:0], rows.Labels[i], m.Classes)
-		s.labels.add(s.text)
-		s.text = strconv.AppendUint(s.text[:0], uint64(to-from), 10)
-		s.perRow.add(s.text)
+		b.Columns[0].AddText(s.text)
+		b.Columns[1].AddNumber(float64(to - from))
+		b.Rows++
 		s.out.Nonzeros += int64(to - from)
 		for j, column := range rows.Columns[from:to] {
 			s.note(column)
@@ -102,6 +110,8 @@ func (s *sparseAccumulator) add(rows *batch.CSR, m *plan.Manifest) {
 		}
 		s.means.endRow(float64(rows.Labels[i]))
 	}
+	s.in.Start(&b, &s.binding)
+	s.profile.Add(&s.in, func(row int) int64 { return rows.FirstRow + int64(row) })
 }
 
 // appendLabel appends the name of a class, or the number. Integers get no exponent, so that they are profiled as
@@ -133,7 +143,11 @@ func (s *sparseAccumulator) finish(m *plan.Manifest) *SparseStats {
 	out := s.out
 	out.Hashed = m.Hashed
 	out.Columns = max(out.Columns, m.Columns)
-	out.Labels, out.PerRow = s.labels.finish(), s.perRow.finish()
+	column := func(i int) Column {
+		typed := &profile.TypedColumn{Column: coltype.Column{Name: s.binding.Names[i], Position: i}}
+		return newCountedColumn(s.profile, typed, m.Rows).column()
+	}
+	out.Labels, out.PerRow = column(0), column(1)
 	if out.Nonzeros == 0 {
 		out.Least, out.Most = 0, 0
 	}

@@ -11,57 +11,6 @@ import (
 	"parley/internal/numeric/stats"
 )
 
-// TestEstimates fills the room of a column, so that the rest is estimated.
-func TestEstimates(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 2))
-	const rows, values = 50_000, 20_000
-	exact, short := newColumnAccumulator("x", newBudget()), newColumnAccumulator("x", &memoryBudget{left: 200 * (entryBytes + 10)})
-	for range rows {
-		x := r.IntN(values) - 500
-		cell := strconv.AppendInt(nil, int64(x*x*x/1000), 10)
-		exact.add(cell)
-		short.add(cell)
-	}
-	a, b := exact.finish(), short.finish()
-	if a.About || !b.About || a.Values != rows || b.Values != rows {
-		t.Fatalf("about %v and %v, %d and %d values", a.About, b.About, a.Values, b.Values)
-	}
-	if e := math.Abs(float64(b.Distinct)/float64(a.Distinct) - 1); e > 0.03 {
-		t.Errorf("%d different values, estimated as %d", a.Distinct, b.Distinct)
-	}
-	near := func(what string, x, y, tolerance float64) {
-		if math.Abs(x-y) > tolerance*math.Abs(x) {
-			t.Errorf("%s %v, estimated as %v", what, x, y)
-		}
-	}
-	near("min", a.Numbers.Min, b.Numbers.Min, 0)
-	near("max", a.Numbers.Max, b.Numbers.Max, 0)
-	near("mean", a.Numbers.Mean, b.Numbers.Mean, 1e-9)
-	near("std", a.Numbers.Std, b.Numbers.Std, 1e-9)
-	for i := range 3 {
-		near("quartile", a.Numbers.Quartiles[i], b.Numbers.Quartiles[i], 0.002)
-	}
-}
-
-func TestQuartilesAgainstSorting(t *testing.T) {
-	r := rand.New(rand.NewPCG(3, 4))
-	for range 200 {
-		n := 1 + r.IntN(40)
-		c, all := newColumnAccumulator("x", newBudget()), make([]float64, n)
-		for i := range all {
-			all[i] = float64(r.IntN(30)-10) / 4
-			c.add(strconv.AppendFloat(nil, all[i], 'f', -1, 64))
-		}
-		slices.Sort(all)
-		got := c.finish().Numbers
-		for q := range 3 {
-			if want := all[(n*(q+1)+3)/4-1]; got.Quartiles[q] != want {
-				t.Fatalf("quartile %d of %v is %v, not %v", q+1, all, got.Quartiles[q], want)
-			}
-		}
-	}
-}
-
 func TestHistogramHoldsAllRows(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
 	for i := range 3000 {
@@ -117,24 +66,6 @@ func TestFarNumbersShareABin(t *testing.T) {
 	}
 }
 
-func TestHashesDiffer(t *testing.T) {
-	cells := 300_000
-	if testing.Short() {
-		cells = 20_000
-	}
-	seen := make(map[uint64]string, 3*cells)
-	for i := range cells {
-		cell := strconv.Itoa(i)
-		for _, c := range []string{cell, cell + "\x00", strings.Repeat("x", i%70) + cell} {
-			hash := hashOf([]byte(c))
-			if was, ok := seen[hash]; ok && was != c {
-				t.Fatalf("%q and %q have one hash", was, c)
-			}
-			seen[hash] = c
-		}
-	}
-}
-
 func TestBars(t *testing.T) {
 	c := Column{Histogram: []Bin{{0, 1, 0}, {1, 2, 1}, {2, 3, 500}, {3, 4, 1000}}}
 	if got := c.bars(); got != " ▁▄█" {
@@ -176,25 +107,5 @@ func BenchmarkTake(b *testing.B) {
 	b.SetBytes(int64(text.Len()))
 	for b.Loop() {
 		take(b, "csv", text.String())
-	}
-}
-
-// BenchmarkDistinct reads cells that all differ, so that most are new to a full
-// valueCounter: the slowest that there is.
-func BenchmarkDistinct(b *testing.B) {
-	r := rand.New(rand.NewPCG(9, 10))
-	var cells [][]byte
-	bytes := 0
-	for range 1 << 18 {
-		cells = append(cells, strconv.AppendFloat(nil, r.Float64(), 'f', 9, 64), strconv.AppendUint([]byte("user_"), r.Uint64(), 36))
-		bytes += len(cells[len(cells)-1]) + len(cells[len(cells)-2]) + 2
-	}
-	b.SetBytes(int64(bytes))
-	for b.Loop() {
-		numbers, names := newColumnAccumulator("x", newBudget()), newColumnAccumulator("y", newBudget())
-		for i := 0; i < len(cells); i += 2 {
-			numbers.add(cells[i])
-			names.add(cells[i+1])
-		}
 	}
 }

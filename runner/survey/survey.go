@@ -10,6 +10,7 @@ import (
 	"parley/datashard/excerpt"
 	"parley/datashard/format/vectorcell"
 	"parley/internal/feature/fitting"
+	"parley/internal/feature/profile"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/parse/coltype"
@@ -42,12 +43,12 @@ type Survey struct {
 	given   *job.Job       // as in Profiler
 	scale   float64        // the rows of the data for each one that was read
 	seen    SampledColumns // nil unless only an excerpt was read
-	folders int            // the number of trailing Columns that are partition keys
+	typed   *profile.Typed // nil for sparse rows
 	sampled []int64        // the position in the dataset of each row of the columns' samples
-	hashed  *hashSampler
-	sketch  *sparseSketch     // nil unless the rows are sparse
-	means   *labelMeans       // likewise
-	trials  *reservoirSampler // a larger sample of whole cells; it has no rows without Profiler.Trials
+	hashed  *hashSample
+	sketch  *sparseSketch   // nil unless the rows are sparse
+	means   *labelMeans     // likewise
+	trials  *profile.Sample // a larger sample of whole cells; nil without Profiler.Trials
 
 	wide      vectorcell.WideColumns // of Spark's vectors that are read as sparse rows
 	positions map[string]int         // of the Columns, by name
@@ -95,7 +96,8 @@ type Profiler struct {
 	// Progress is told how much of a step is done. It may be nil, and is called from several goroutines.
 	Progress func(step string, share float64)
 
-	// observe, unless it is nil, gets each column of each batch, and the position of the batch's first row.
+	// observe, unless it is nil, gets each column of each batch, and the position of the batch's first row. It is called
+	// from several goroutines.
 	observe func(name string, cells *table.Column, first int64, skip []bool)
 }
 
@@ -185,7 +187,7 @@ func (p Profiler) profileRows(ctx context.Context, source datashard.Source, d *d
 		}
 		err = s.profileSparse(ctx, d, rows)
 	} else {
-		err = s.profileColumns(ctx, rows, coltype.Locale(m.Locale), p)
+		err = s.profileColumns(ctx, rows, p)
 	}
 	if err != nil {
 		return nil, err
@@ -213,7 +215,7 @@ func withoutRows(source *datashard.Source, d *datashard.Scanner) *Survey {
 	s := &Survey{Path: source.Path, Format: source.Format, Files: 1, source: *source,
 		Reasons: []BadRowCount{}, Places: []BadRow{}, Columns: []Column{}, Decisions: []coltype.Decision{}}
 	for _, name := range d.Schema().Columns() {
-		s.Columns = append(s.Columns, Column{Name: name, Type: Empty, Top: []ValueCount{}})
+		s.Columns = append(s.Columns, Column{Name: name, Type: Empty, Top: []ValueCount{}, typed: new(profile.TypedColumn)})
 	}
 	return s
 }

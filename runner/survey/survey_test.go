@@ -173,7 +173,7 @@ func TestKinds(t *testing.T) {
 func TestMillisecondsAreToldInSeconds(t *testing.T) {
 	s := take(t, "csv", "ts,y\n1000000000500,1\n1000000060000,2\n")
 	c := s.Columns[0]
-	if c.Type != Time || c.Times.First != "2001-09-09 01:46" || c.Numbers.Max != 1000000060 || c.Numbers.Mean != 1000000030.25 {
+	if c.Type != Time || c.Times.First != "2001-09-09 01:46" || c.Numbers.Max != 1000000060 || c.Numbers.Mean != 1000000030 {
 		t.Errorf("%s: %+v, %+v", c.Type, c.Times, c.Numbers)
 	}
 }

@@ -1,34 +1,62 @@
 package survey
 
-// This file reads the rows of a table into the accumulators of its columns, and into the samples.
+// This file reads the rows of a table into its profile, and into the samples.
 
 import (
 	"context"
+	"math"
 	"slices"
 
 	"parley/datashard"
 	"parley/datashard/excerpt"
+	"parley/internal/feature"
+	"parley/internal/feature/profile"
 	"parley/internal/linalg/buffer"
+	"parley/internal/linalg/parallel"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
 	"parley/internal/plan"
 	"parley/internal/rows/table"
 )
 
+// mostSampleRows bounds the sample from which a survey estimates how the columns relate to the label.
+const mostSampleRows = 20_000
+
+// tableReader profiles the rows of a table, in parts that all cores read.
+type tableReader struct {
+	survey   *Survey
+	profiler Profiler
+	loader   *datashard.Loader
+	names    []string       // of the columns
+	kinds    []cell.Reading // their types in the schema of a typed file
+	config   feature.Config // how their cells are read
+}
+
+// tablePart is what a tableReader has found in some consecutive rows.
+type tablePart struct {
+	profile *profile.Table
+	trials  *profile.Sample // nil without Profiler.Trials
+	hashed  *hashSample
+	bad     []plan.BadRow
+}
+
 // profileColumns reads the cells of all columns.
-func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale coltype.Locale, p Profiler) error {
-	names := d.Schema().Columns()
-	s.positions = map[string]int{}
-	for i, name := range names {
-		s.positions[name] = i
+func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, p Profiler) error {
+	r := &tableReader{survey: s, profiler: p, loader: d, names: d.Schema().Columns()}
+	r.config = feature.Config{Rules: feature.Rules, Read: map[string]cell.Reading{}}
+	if p.Given != nil {
+		r.config.Missing = p.Given.Data.Missing
 	}
-	s.trials = s.newTrialSampler(len(names))
-	s.hashed = newHashSampler(len(names))
-	r := &tableReader{survey: s, profiler: p, names: names, columns: s.newAccumulators(d, locale, p),
-		sampled: newSampler(len(names))}
-	keepsNumbers := func(i int) bool { return r.columns[i].wide != nil }
-	add := func(b *table.Batch, first int64) error { return r.add(ctx, b, first) }
-	err := d.CellsWithNumbers(ctx, buffer.Sequence[int](len(names)), keepsNumbers, add)
+	kinds := d.Schema().KindsWithLevels()
+	s.positions = map[string]int{}
+	for i, name := range r.names {
+		s.positions[name] = i
+		r.kinds = append(r.kinds, cell.Reading(kinds[name]))
+		if r.kinds[i] == cell.AsTime {
+			r.config.Read[name] = cell.AsTime
+		}
+	}
+	all, err := r.readAll(ctx)
 	if err != nil {
 		return err
 	}
@@ -38,124 +66,187 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 			return err
 		}
 	}
-	if err := r.finish(ctx); err != nil {
+	s.sampled, s.trials, s.hashed = all.profile.Sample.Positions(), all.trials, all.hashed
+	if err := r.describe(ctx, all.profile); err != nil {
 		return err
 	}
 	s.Decisions = append(s.Decisions, d.Schema().Unread(s.Rows)...)
-	s.folders = d.Schema().FolderKeys()
 	return nil
 }
 
-// newAccumulators returns an accumulator for each column of a table.
-func (s *Survey) newAccumulators(d *datashard.Loader, locale coltype.Locale, p Profiler) []*columnAccumulator {
-	names := d.Schema().Columns()
-	kinds := d.Schema().KindsWithLevels()
-	room := newBudget()
-	var wide *wideTable
-	if p.Given != nil && p.Label != "" && len(names) > wideColumns && s.Rows*int64(len(names)) > wideCells {
-		wide = new(wideTable)
-	}
-	return buffer.Map(names, func(name string) *columnAccumulator {
-		c := newColumnAccumulator(name, room)
-		c.schemaType = cell.Reading(kinds[name])
-		c.profile.Commas = d.Schema().Commas()
-		c.profile.Locale = locale
-		c.scale = s.scale
-		c.counter.runGap = uint32(s.Rows / excerpt.Runs)
-		c.isLabel = p.Label != "" && name == p.Label
-		if c.isLabel {
-			c.counter.room = newBudget() // the other columns must not take the room for its classes
-		} else {
-			c.wide = wide
+// readAll returns the merged parts of all rows, and counts the bad ones.
+func (r *tableReader) readAll(ctx context.Context) (*tablePart, error) {
+	s, p, all := r.survey, r.profiler, r.newPart()
+	err := r.eachPart(ctx, buffer.Sequence[int](len(r.names)), func() partReader {
+		part := r.newPart()
+		merge := func() {
+			all.profile.Merge(part.profile)
+			all.hashed.merge(part.hashed)
+			if p.Trials {
+				all.trials.Merge(part.trials)
+			}
+			for _, bad := range part.bad {
+				s.addBad(bad)
+			}
+			p.Progress("profiling", float64(all.profile.Sample.Seen)/float64(s.Rows))
 		}
-		return c
+		return partReader{func(in *profile.Counter, first int64) { r.add(part, in, first) }, merge}
+	})
+	return all, err
+}
+
+// newPart returns a part without rows.
+func (r *tableReader) newPart() *tablePart {
+	s, schema := r.survey, r.loader.Schema()
+	settings := coltype.Profile{Commas: schema.Commas(), Locale: coltype.Locale(r.loader.Manifest().Locale)}
+	t := newProfile(r.names, settings, s.Rows)
+	for i, name := range r.names {
+		if r.kinds[i] == cell.AsTime {
+			t.Modes[i] = profile.LikelyTimes
+		}
+		if v := &t.Details[i].Values; r.profiler.Label != "" && name == r.profiler.Label {
+			v.IsLabel, v.MostNumbers = true, profile.MostValues
+		}
+		if s.IsSample() {
+			t.Details[i].Values.RunRows = s.Rows / excerpt.Runs
+		}
+	}
+	part := &tablePart{profile: t, hashed: newHashSample(len(r.names), s.Rows)}
+	if r.profiler.Trials {
+		part.trials = &profile.Sample{Selector: profile.NewSelector(s.trialRows(), s.Rows), CellBytes: math.MaxInt}
+	}
+	return part
+}
+
+// newProfile returns an empty profile with details, for a table with so many rows.
+func newProfile(names []string, settings coltype.Profile, rows int64) *profile.Table {
+	// Counting each distinct number takes far longer than training spends on it, and tells little about a measurement.
+	// So a large table has room for only a few thousand in each column, which then stay in the processor's cache.
+	const largeCells, allNumbers, leastNumbers, mostNumbers = 1 << 22, 1 << 17, 256, 2000
+	t := profile.NewTable(slices.Repeat([]profile.Mode{profile.Inferred}, len(names)), settings)
+	size := profile.SampleRows(mostSampleRows, len(names))
+	t.Sample = &profile.Sample{Selector: profile.NewSelector(size, rows), CellBytes: profile.KeptBytes}
+	t.Details = make([]profile.Details, len(names))
+	for i, name := range names {
+		t.Columns[i].Integers = coltype.ExaminesIntegers(name, i)
+		v := &t.Details[i].Values
+		v.Most, v.MostNumbers = profile.MostValues, profile.MostValues
+		if rows*int64(len(names)) > largeCells && !coltype.IsIDName(name) && !coltype.IsCodeName(name) {
+			v.MostNumbers = min(max(allNumbers/len(names), leastNumbers), mostNumbers)
+		}
+	}
+	return t
+}
+
+// add adds the batch that in has begun to a part. first is the number of its first row in the table.
+func (r *tableReader) add(part *tablePart, in *profile.Counter, first int64) {
+	position := func(row int) int64 { return first + int64(row) }
+	part.profile.Add(in, position)
+	part.hashed.add(in, first)
+	if part.trials != nil {
+		part.trials.Add(in, position)
+	}
+	for _, bad := range in.Batch.Bad {
+		part.bad = append(part.bad, plan.BadRow{Row: position(bad.Row), Code: bad.Code, Reason: bad.Reason})
+	}
+	for i := 0; r.profiler.observe != nil && i < len(r.names); i++ {
+		r.profiler.observe(r.names[i], in.Column(i), first, in.Bad)
+	}
+}
+
+// partReader has the work on one part: add gets each of its batches, and merge follows.
+type partReader struct {
+	add   func(in *profile.Counter, first int64)
+	merge func()
+}
+
+// eachPart reads some columns of all rows. The parts are read concurrently, but merged one at a time and in their order.
+// Their size is fixed, so the result is the same on any number of cores.
+func (r *tableReader) eachPart(ctx context.Context, want []int, begin func() partReader) error {
+	const shardsPerPart = 32
+	p, names := r.profiler, buffer.Gather(nil, r.names, want)
+	parts := slices.Collect(slices.Chunk(r.loader.Manifest().Shards, shardsPerPart))
+	merged := buffer.Map(parts, func(plan.Shards) chan struct{} { return make(chan struct{}) })
+	return parallel.Try(ctx, len(parts), func(ctx context.Context, i int) error {
+		part, binding, in := begin(), r.config.Bind(names), new(profile.Counter)
+		err := r.loader.TypedCells(ctx, parts[i], want, func(b *table.Batch, first int64) error {
+			if p.Given != nil && p.Given.Data.Unreadable != "refuse" && p.Label != "" { // as the drafted job will
+				b.MarkHeaders(names)
+			}
+			in.Start(b, &binding)
+			part.add(in, first)
+			return context.Cause(ctx) // a wide table may be cancelled for its memory
+		})
+		if err != nil {
+			return err
+		}
+		if i > 0 {
+			select {
+			case <-merged[i-1]:
+			case <-ctx.Done():
+				return context.Cause(ctx)
+			}
+		}
+		part.merge()
+		close(merged[i])
+		return nil
 	})
 }
 
-// tableReader has the state of one pass over the rows of a table.
-type tableReader struct {
-	survey   *Survey
-	profiler Profiler
-	names    []string             // of the columns
-	columns  []*columnAccumulator // in the same order
-	sampled  *reservoirSampler
-
-	skip   []bool   // which rows of the current batch are bad
-	hashes []uint64 // of the cells of its current column
+// describe infers the types of the columns, and adds them to the survey.
+func (r *tableReader) describe(ctx context.Context, t *profile.Table) error {
+	s, schema := r.survey, r.loader.Schema()
+	s.typed = &profile.Typed{Columns: make([]profile.TypedColumn, len(r.names)), Sample: t.Sample, Rows: s.Rows, Label: -1}
+	counted := make([]*countedColumn, len(r.names))
+	const nanosecondsPerColumn = 1_000_000
+	parallel.Do(len(r.names), len(r.names)*nanosecondsPerColumn, func(i int) {
+		c, name := &s.typed.Columns[i], r.names[i]
+		c.IsKey = slices.Contains(schema.PartitionKeys(), name)
+		c.Column = coltype.Column{Name: name, Position: i, Kind: r.kinds[i], Scale: s.scale,
+			IsLabel: t.Details[i].Values.IsLabel, IsQuantity: schema.VectorLength(table.VectorOf(name)) > 0}
+		counted[i] = newCountedColumn(t, c, s.Rows)
+	})
+	if err := r.readFormatted(ctx, t); err != nil {
+		return err
+	}
+	s.Columns = make([]Column, len(r.names))
+	parallel.Do(len(r.names), len(r.names)*nanosecondsPerColumn, func(i int) { s.Columns[i] = counted[i].column() })
+	for i := range s.Columns {
+		if d := s.Columns[i].explain(); d != nil {
+			s.Decisions = append(s.Decisions, *d)
+		}
+	}
+	return context.Cause(ctx)
 }
 
-// add adds a batch of rows. first is the number of its first row in the table.
-func (r *tableReader) add(ctx context.Context, b *table.Batch, first int64) error {
-	s, p := r.survey, r.profiler
-	r.findBadRows(b, first)
-	s.hashed.begin(first, r.skip)
-	for i, c := range r.columns {
-		if ctx.Err() != nil { // a wide table may be cancelled for its memory, which grows with each column
-			return context.Cause(ctx)
+// readFormatted reads the numbers of the columns again that have turned out to need a notation, such as dates.
+func (r *tableReader) readFormatted(ctx context.Context, t *profile.Table) error {
+	var want []int
+	for i, c := range r.survey.typed.Columns {
+		reading := c.Reading
+		if !reading.HasFormat() && reading != cell.AsTime {
+			reading = cell.Undecided
 		}
-		cells := &b.Columns[i]
-		if p.Given != nil {
-			markMissing(cells, b.Rows, p.Given.Data.Missing)
-		}
-		r.hashes = cellHashes(r.hashes, cells, b.Rows)
-		c.addCells(cells, r.hashes, r.skip)
-		s.hashed.add(i, r.hashes)
-		if p.observe != nil {
-			p.observe(c.name, cells, first, r.skip)
+		if reading != r.config.Read[c.Name] {
+			want, r.config.Read[c.Name] = append(want, i), reading
+			t.Details[i].Numbers = profile.Moments{}
 		}
 	}
-	r.sampled.add(b, first, r.skip)
-	if p.Trials {
-		s.trials.add(b, first, r.skip)
+	if want == nil {
+		return nil
 	}
-	p.Progress("profiling", float64(first)/float64(s.Rows))
-	return nil
-}
-
-// findBadRows sets r.skip for a batch, and counts its bad rows.
-func (r *tableReader) findBadRows(b *table.Batch, first int64) {
-	if p := r.profiler; p.Given != nil && p.Given.Data.Unreadable != "refuse" && p.Label != "" { // as the drafted job will
-		b.MarkHeaders(r.names)
-	}
-	r.skip = buffer.Zeros(r.skip, b.Rows)
-	for _, bad := range b.Bad {
-		r.skip[bad.Row] = true
-		r.survey.addBad(plan.BadRow{Row: first + int64(bad.Row), Code: bad.Code, Reason: bad.Reason})
-	}
-}
-
-// finish adds the profiles of the columns to the survey.
-func (r *tableReader) finish(ctx context.Context) error {
-	s := r.survey
-	s.sampled = r.sampled.rows
-	for i, c := range r.columns {
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
+	return r.eachPart(ctx, want, func() partReader {
+		part := make([]profile.Moments, len(want))
+		add := func(in *profile.Counter, _ int64) {
+			for i := range part {
+				part[i].AddColumn(in, i)
+			}
 		}
-		column := c.finish()
-		column.sample = newSample(r.sampled.column(i), c.reading)
-		column.position = i
-		column.reading = c.reading
-		if n := column.Numbers; c.summarizes && n != nil && c.reading.IsNumber() { // its first rows may be atypical
-			n.Quartiles[2] = column.sample.quantile(0.75)
+		merge := func() {
+			for i, column := range want {
+				t.Details[column].Numbers.Merge(&part[i])
+			}
 		}
-		s.Columns = append(s.Columns, column)
-		if column.decision != nil {
-			s.Decisions = append(s.Decisions, *column.decision)
-		}
-	}
-	return nil
-}
-
-// markMissing marks the cells of a text column that the user's data.missing lists, as the drafted job will.
-func markMissing(cells *table.Column, rows int, markers []string) {
-	if len(markers) == 0 || cells.Kind != table.Text {
-		return
-	}
-	if cells.Missing == nil {
-		cells.Missing = make([]bool, rows)
-	}
-	for row := range rows {
-		cells.Missing[row] = cells.Missing[row] || slices.Contains(markers, string(cells.Cell(row)))
-	}
+		return partReader{add, merge}
+	})
 }

@@ -118,7 +118,7 @@ func (d *jobDraft) labelWarnings() []param.Warning {
 	case d.doubt == realDoubt && d.taskAdvice() != "" && d.given.Model.Init == "":
 		return []param.Warning{param.Warningf("uncertain_task", "the integers of the label %s may be codes or "+
 			"quantities, and are %s", oneLine(c.Name), d.taskAdvice())}
-	case c.marked && d.givenMap() == nil:
+	case c.typed.Marked && d.givenMap() == nil:
 		return []param.Warning{param.Warningf("uncertain_task", "the label %s is taken for a quantity, so %s rows "+
 			"with a text such as %s are left out: if these are not missing labels, replace them by numbers",
 			oneLine(c.Name), thousands(c.mismatches), quoted(c.NotNumber))}

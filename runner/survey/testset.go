@@ -9,6 +9,7 @@ import (
 	"parley/datashard"
 	"parley/datashard/excerpt"
 	"parley/internal/diagnostics/related"
+	"parley/internal/feature/profile"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/parse/coltype"
@@ -89,14 +90,14 @@ func (d *jobDraft) predictsLater(c *Column) bool {
 	}
 	test := d.survey.test().column(c.Name)
 	if test == nil { // the job reports that, unless it has no other use for the column
-		return d.idleKeys[c.Name] == ""
+		return d.unused[c.Name] == ""
 	}
 	// A few test rows may not show the order of day and month, so they are read like the training rows if possible.
-	times := newSample(test.sample.cells, c.reading)
-	if 2*len(times.present()) < len(times.cells) {
+	times := profile.ReadCells(test.sample.Texts, c.reading)
+	if 2*len(times.Present()) < len(times.Texts) {
 		times = test.sample
 	}
-	return times.numbers == nil || coltype.AreLater(times.quantile, c.sample.quantile)
+	return times.Numbers == nil || coltype.AreLater(quantilesOf(times), quantilesOf(c.sample))
 }
 
 // testRepeats reports whether the test rows have values of some columns that training rows have too, at least half as
@@ -111,12 +112,13 @@ func (s *Survey) testRepeats(columns ...*Column) (repeats, sure bool) {
 	return all.Recur(len(s.sampled)), !s.IsSample()
 }
 
-// quantile returns a quantile of the sampled numbers, or 0 if there are none.
-func (s *sampledColumn) quantile(share float64) float64 {
-	numbers := pick(s.numbers, s.present())
-	if len(numbers) == 0 {
-		return 0
+// quantilesOf returns the quantile function of the sampled numbers, which is 0 if there are none.
+func quantilesOf(s profile.Cells) func(share float64) float64 {
+	numbers := slices.Sorted(slices.Values(pick(s.Numbers, s.Present())))
+	return func(share float64) float64 {
+		if len(numbers) == 0 {
+			return 0
+		}
+		return numbers[int(share*float64(len(numbers)))]
 	}
-	slices.Sort(numbers)
-	return numbers[int(share*float64(len(numbers)))]
 }

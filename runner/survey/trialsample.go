@@ -2,14 +2,16 @@ package survey
 
 import (
 	"cmp"
-	"math"
 	"slices"
 
 	"parley/datashard/format/csv"
 	"parley/internal/feature/datastats"
 	"parley/internal/feature/fitting"
+	"parley/internal/feature/profile"
 	"parley/internal/job"
+	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
+	"parley/internal/parse/cell"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
 	"parley/internal/rows/table"
@@ -18,10 +20,9 @@ import (
 // These bound the sample on which variants are tried, and so the time and the memory of the choice.
 const trialRows, trialCells, trialBytes, trialOutputs = 1 << 16, 6_000_000, 64 << 20, 1 << 18
 
-// newTrialSampler returns a sampler of whole cells.
-func (s *Survey) newTrialSampler(columns int) *reservoirSampler {
-	size := min(trialRows, trialCells/int64(max(columns, 1)), trialBytes/(1+s.Bytes/s.Rows))
-	return &reservoirSampler{reservoir: reservoir{size: uint64(max(1, size))}, cellBytes: math.MaxInt}
+// trialRows returns the size of the sample for trials, which has whole cells.
+func (s *Survey) trialRows() int64 {
+	return max(1, min(trialRows, trialCells/int64(max(len(s.positions), 1)), trialBytes/(1+s.Bytes/s.Rows)))
 }
 
 // trialSample is a sample of the rows that a job trains on.
@@ -35,31 +36,32 @@ type trialSample struct {
 // trialSample returns the sampled rows that a job does not hold out, so that its holdout score stays that of new rows
 // whatever is chosen. Counted rows become single ones.
 func (s *Survey) trialSample(j *job.Job, outputs int) *trialSample {
-	t, data := &trialSample{survey: s, rows: buffer.Sequence[int](len(s.trials.rows))}, &j.Data
+	positions := s.trials.Positions()
+	t, data := &trialSample{survey: s, rows: buffer.Sequence[int](len(positions))}, &j.Data
 	if data.Split != nil {
 		t.followSplit(data)
 	}
 	counts, total := slices.Repeat([]int64{1}, len(t.rows)), int64(0)
 	if data.Weight.AreCounts() {
 		t.counts = data.Weight.Column
-		for i, weight := range t.column(t.counts).numbers {
+		for i, weight := range t.column(t.counts).Numbers {
 			counts[i] = batch.Count(weight)
 		}
 	}
 	for i, row := range t.rows {
 		if data.Split == nil && !s.IsSample() { // an excerpt does not know the numbers of its rows
-			counts[i] -= plan.HeldOutCount(s.trials.rows[row], counts[i], s.Rows, data.Holdout, data.Fold)
+			counts[i] -= plan.HeldOutCount(positions[row], counts[i], s.Rows, data.Holdout, data.Fold)
 		}
 		total += counts[i]
 	}
 	// Each single row is kept with the probability 1/step, by rounding its row's share at random.
-	step := max(1, float64(total)/float64(min(int(s.trials.size), 1+trialOutputs/outputs)))
+	step := max(1, float64(total)/float64(min(max(trialRows, len(positions)), 1+trialOutputs/outputs)))
 	var kept []int
 	for i, row := range t.rows {
-		chance := float64(float64(scramble(uint64(row))>>40) / (1 << 24))
+		chance := float64(float64(linalg.Mix(uint64(row))>>40) / (1 << 24))
 		kept = append(kept, slices.Repeat([]int{row}, int(float64(counts[i])/step+chance))...)
 	}
-	t.rows, t.scale = kept, s.scale*step*float64(s.trials.seen)/float64(len(s.trials.rows))
+	t.rows, t.scale = kept, s.scale*step*float64(s.trials.Seen)/float64(len(positions))
 	return t
 }
 
@@ -77,7 +79,7 @@ func (t *trialSample) followSplit(data *job.Data) {
 		if data.Split.ByTime() {
 			folds.By, folds.Reading = "time", cmp.Or(data.Read[c.Name], string(c.reading))
 		}
-		for _, text := range t.survey.trials.column(c.position) {
+		for _, text := range t.survey.trials.Column(c.position, t.rows, cell.Undecided).Texts {
 			column.AddText([]byte(cmp.Or(text, "NA")))
 		}
 		cells.Columns = append(cells.Columns, column)
@@ -108,22 +110,16 @@ func (s *Survey) column(name string) *Column {
 }
 
 // column returns the values of a column in the rows of the sample, or none if there is no such column.
-func (t *trialSample) column(name string) sampledColumn {
+func (t *trialSample) column(name string) profile.Cells {
 	c := t.survey.column(name)
 	if c == nil {
-		return sampledColumn{}
+		return profile.Cells{}
 	}
-	cells := buffer.Map(t.rows, func(row int) string { return t.survey.trials.cell(row, c.position) })
-	return newSample(cells, c.reading)
+	return t.survey.trials.Column(c.position, t.rows, c.reading)
 }
 
 // csv returns the sample as the text of a csv file.
 func (t *trialSample) csv() (text []byte) {
-	size := 0
-	for _, row := range t.rows {
-		size += len(t.survey.trials.packed[row])
-	}
-	text = make([]byte, 0, size)
 	line := func(cellOf func(c *Column) string) {
 		for i := range t.survey.Columns {
 			cell := cellOf(&t.survey.Columns[i])
@@ -137,7 +133,7 @@ func (t *trialSample) csv() (text []byte) {
 			if t.counts != "" && c.Name == t.counts {
 				return "1"
 			}
-			return t.survey.trials.cell(row, c.position)
+			return t.survey.trials.Cell(row, c.position)
 		})
 	}
 	return text

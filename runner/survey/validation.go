@@ -89,12 +89,12 @@ func (d *jobDraft) sufficientHoldout() float64 {
 // their labels may help to choose the features and the kind of model. Under a split by group, or one that the user gives,
 // the held-out rows are not known before the job runs, so all labeled rows are returned.
 func (d *jobDraft) trainingRows() []int {
-	rows, share := d.survey.Label.Values.sample.present(), d.holdout()
+	rows, share := d.survey.Label.Values.sample.Present(), d.holdout()
 	if share > 0 && d.given.Data.Holdout > 0 {
 		share = d.given.Data.Holdout
 	}
 	if time := d.splitTime(); time != nil && share > 0 {
-		slices.SortStableFunc(rows, func(a, b int) int { return cmp.Compare(time.sample.numbers[a], time.sample.numbers[b]) })
+		slices.SortStableFunc(rows, func(a, b int) int { return cmp.Compare(time.sample.Numbers[a], time.sample.Numbers[b]) })
 		return rows[:len(rows)-int(math.Ceil(share*float64(len(rows))))]
 	}
 	if d.given.Data.Split != nil || d.keepsRowsTogether() {

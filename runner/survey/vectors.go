@@ -7,22 +7,19 @@ import (
 
 	"parley/datashard"
 	"parley/internal/feature/fitting"
+	"parley/internal/parse/coltype"
 	"parley/internal/rows/table"
 )
 
-// markLists marks the columns that the reader has made of lists. Whatever their values look like, the elements of a
-// vector are quantities, and tags are text.
+// markLists marks the columns that the reader has made of lists. Tags are text, whatever they look like.
 func (s *Survey) markLists(schema *datashard.Schema) {
 	for i := range s.Columns {
 		c := &s.Columns[i]
 		if vector := table.VectorOf(c.Name); schema.VectorLength(vector) > 0 && (c.Numbers != nil || c.Type == Empty) {
-			c.vector, c.Length, c.whole = vector, schema.VectorLength(vector), false
-		}
-		if c.vector != "" && c.Numbers != nil {
-			c.Type = Number
+			c.vector, c.Length = vector, schema.VectorLength(vector)
 		}
 		if c.Texts != nil && slices.Contains(schema.Tags(), c.Name) {
-			c.Type, c.hasTags = Text, true
+			c.Type, c.hasTags, c.typed.Content = Text, true, coltype.Documents
 		}
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"parley/internal/rows/table"
 )
 
-// withLists makes the lists of a file readable, as far as the source asks for them. Jobs that do not name a list leave
-// it out, as they always have, except for Spark's vectors.
+// withLists makes the lists of a file readable, as far as the source asks for them. A job that infers its features reads
+// vectors, but lists of strings only if it names them.
 func (d *Decoder) withLists(ctx context.Context, c columnar.Source) (columnar.Source, error) {
 	inStrings, err := d.measureStrings(ctx, c.Schema().Fields)
 	if err != nil {
@@ -31,7 +31,7 @@ func (d *Decoder) withLists(ctx context.Context, c columnar.Source) (columnar.So
 			return vectorcell.ListUse{Length: length}, nil
 		}
 		named := f.List == columnar.SparkVectors || d.Policy.AsksFor(f.Name)
-		if !named && !d.Policy.Explores(f.Name) {
+		if !named && (!d.Policy.Explores(f.Name) || f.List == columnar.StringLists && !d.Policy.ShowTypes) {
 			return vectorcell.ListUse{}, nil
 		}
 		if f.List == columnar.StringLists {

@@ -40,7 +40,8 @@ func SpecOf(d *job.Data) fitting.Spec {
 	return fitting.Spec{Label: d.Label, Weight: weight, WeightMap: weightMap, MinCount: d.MinCount, Tolerant: d.Unreadable == "missing",
 		Exposure: d.Exposure, Offset: d.Offset, Features: d.Features, Selects: len(d.Train.Select) > 0,
 		Text: d.Text, Hash: d.Hash, Scale: d.Scale, Missing: d.Missing, Quality: d.Quality, User: d.User, Item: d.Item, Group: d.Group,
-		Rules: d.Rules, Read: readings(d.Read), Earlier: d.Earlier, JSON: d.Train.RowFormat() == "jsonl", Holdout: d.Holdout, Fold: d.Fold, Split: d.Split}
+		Rules: d.Rules, Read: readings(d.Read), Given: readings(d.Read),
+		Earlier: d.Earlier, JSON: d.Train.RowFormat() == "jsonl", Holdout: d.Holdout, Fold: d.Fold, Split: d.Split}
 }
 
 // readings converts the column types of a job or a manifest.
@@ -124,10 +125,10 @@ func CompileFor(s fitting.Spec, m *plan.Manifest) (*fitting.Plan, error) {
 	s.Locale = coltype.Locale(m.Locale)
 	s.Counted = m.Counted
 	s.KeepsSingles = s.Trees && s.Rules.Has(compat.CategoryStatistics) && m.Rows <= fitting.MostRowsWithSingles
-	if m.Counted {
-		s.Rows = m.Rows
-	}
+	s.Rows = m.Rows
+	s.PartitionKeys, s.Vectors = m.PartitionKeys, m.Vectors
 	s.Marked, s.CaseVariants = m.Marked, m.CaseVariants
+	s.Findings = m.Findings
 	if m.Read != nil {
 		s.Read = readings(m.Read)
 		columns := table.NewIndex(m.Names)
@@ -347,12 +348,16 @@ func (f *Collector) Readings() (read map[string]string, fits bool) {
 	for name, r := range all {
 		read[name] = string(r)
 	}
-	_, variants := f.NextPass()
-	return read, !changed && f.total().Settle(all) && variants == nil
+	_, variants := f.total().NextPass()
+	return read, !changed && f.total().Settle(all) && variants == nil && f.total().Findings().MissingCodes == nil
 }
 
-// NextPass returns Manifest.Marked and Manifest.CaseVariants for the second pass.
-func (f *Collector) NextPass() (marked, caseVariants []string) { return f.total().NextPass() }
+// NextPass sets what a second pass needs beside Manifest.Read: the columns with markers such as #DIV/0!, the labels that
+// differ only in case, and the other findings.
+func (f *Collector) NextPass(m *plan.Manifest) {
+	m.Marked, m.CaseVariants = f.total().NextPass()
+	m.Findings = f.total().Findings()
+}
 
 // ConfirmsTimes reports whether Manifest.LikelyTimes were right. If not, the pass must be repeated without them.
 func (f *Collector) ConfirmsTimes() bool {
@@ -375,7 +380,7 @@ func badRows(s *fitting.Summary) (n int64) {
 // Train completes the manifest of training data; m is not changed. The error is
 // *QualityError if the data is not what the job asks for.
 func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
-	if err := f.total().CheckInputs(); err != nil {
+	if err := cmp.Or(f.total().CheckInputs(), f.total().CheckLabelCodes()); err != nil {
 		return nil, fmt.Errorf("%s: %w", datasetName(m.Files), err)
 	}
 	summary := f.Summary()
@@ -392,10 +397,15 @@ func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 	f.complete(&final, &summary)
 	final.Lexicon, final.Languages = nil, f.languages
 	final.Read, _ = f.Readings()
-	final.Marked, _ = f.NextPass()
+	f.NextPass(&final)
 	final.CaseVariants = nil
+	final.Findings = nil
+	if codes := f.total().Findings().MissingCodes; codes != nil { // test data needs them
+		final.Findings = &plan.Findings{MissingCodes: codes}
+	}
 	final.Warnings = slices.Concat(final.Warnings, f.total().MissingCodes(), f.total().AmbiguousNumbers(f.spec.Read),
-		f.total().Unreadable().Warnings(), f.total().UnreadNotations(f.spec.Read), undecomposedLabel(f.spec, m))
+		f.total().Unreadable().Warnings(), f.total().UnreadNotations(f.spec.Read), f.total().Doubts(),
+		undecomposedLabel(f.spec, m))
 	if final.Decisions, err = encode(f.Decisions()); err != nil {
 		return nil, err
 	}

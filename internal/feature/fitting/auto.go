@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"parley/internal/feature"
+	"parley/internal/feature/profile"
 	"parley/internal/job/compat"
 	"parley/internal/linalg/parallel"
 	"parley/internal/numeric/stats"
@@ -53,7 +54,7 @@ type inferredColumnStats struct {
 }
 
 // checkAuto marks rows as bad whose cell does not match the inferred type of its column.
-func (ff *featureFit) checkAuto(in *batchCounter) {
+func (ff *featureFit) checkAuto(in *profile.Counter) {
 	for i, column := range ff.binding.AutoAt {
 		r := ff.binding.Readings[column]
 		switch {
@@ -77,7 +78,7 @@ func (ff *featureFit) checkAuto(in *batchCounter) {
 // unless the column seems to be numeric: that would take most of the time, and the few such columns that turn out to be
 // categorical get a second pass (see Fit.Settle). squares asks for the sum of squares, which only standardization
 // needs.
-func (a *inferredColumnStats) add(in *batchCounter, column int, categories, squares bool) {
+func (a *inferredColumnStats) add(in *profile.Counter, column int, categories, squares bool) {
 	if a.reading.IsTime() {
 		a.times.add(in, column)
 		return
@@ -86,7 +87,7 @@ func (a *inferredColumnStats) add(in *batchCounter, column int, categories, squa
 	if d := in.Dense(column); d != nil {
 		a.moments.AddDense(d, squares)
 	} else {
-		numbers, others = a.addCounts(in.countSingle(column), squares)
+		numbers, others = a.addCounts(in.CountWeighted(column), squares)
 	}
 	a.described = nil
 	switch {
@@ -105,17 +106,17 @@ func (a *inferredColumnStats) add(in *batchCounter, column int, categories, squa
 }
 
 // addCounts updates the moments, and reports whether there are numbers, and whether there are other cells.
-func (a *inferredColumnStats) addCounts(counts *valueCounts, squares bool) (numbers, others bool) {
-	a.moments.Missing += counts.absent
-	a.nonNumeric = a.nonNumeric || counts.wrong > 0
-	others = counts.absent+counts.wrong > 0
-	values, tooLarge := counts.values, func(v stats.ValueCount) bool { return cell.TooLarge(v.Value) }
+func (a *inferredColumnStats) addCounts(counts *profile.Counts, squares bool) (numbers, others bool) {
+	a.moments.Missing += counts.Absent
+	a.nonNumeric = a.nonNumeric || counts.Wrong > 0
+	others = counts.Absent+counts.Wrong > 0
+	values, tooLarge := counts.Values, func(v stats.ValueCount) bool { return cell.TooLarge(v.Value) }
 	if slices.ContainsFunc(values, tooLarge) {
 		a.nonNumeric, others = true, true
 		values = slices.DeleteFunc(slices.Clone(values), tooLarge)
 	}
 	a.moments.AddAll(values, squares)
-	return len(counts.values) > 0, others
+	return len(counts.Values) > 0, others
 }
 
 func (a *inferredColumnStats) dropIfNumeric() {

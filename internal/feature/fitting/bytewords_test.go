@@ -47,8 +47,8 @@ func TestShortCellsAreProfiledAsOthers(t *testing.T) {
 		}
 		var a, b stats.Codec
 		want.Code(&a)
-		if f.columns.profiles[0].Code(&b); !bytes.Equal(a.Encoded(), b.Encoded()) {
-			t.Fatalf("%q:\n%+v, want\n%+v", d.rows, f.columns.profiles[0], want)
+		if f.columns.Columns[0].Code(&b); !bytes.Equal(a.Encoded(), b.Encoded()) {
+			t.Fatalf("%q:\n%+v, want\n%+v", d.rows, f.columns.Columns[0], want)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/feature"
+	"parley/internal/feature/profile"
 	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
 	"parley/internal/parse/coltype"
@@ -183,17 +184,17 @@ func (d *categoryCounts) admit(name []byte) bool {
 }
 
 // addColumn counts the cells of a column in the good rows.
-func (d *categoryCounts) addColumn(in *batchCounter, column int, filter feature.CellFilter) {
+func (d *categoryCounts) addColumn(in *profile.Counter, column int, filter feature.CellFilter) {
 	if d.full {
 		return
 	}
 	cells, rows := &in.Parser, in.Counts
 	if rows == nil {
-		cells, rows = in.frequenciesOf(column)
+		cells, rows = in.Frequencies(column)
 	}
 	chosen := cells.CountedRows(column, rows, filter)
 	keys, first := cells.CategoryKeys(column, chosen)
-	in.ids = d.names.AddAll(in.ids, keys)
+	in.IDs = d.names.AddAll(in.IDs, keys)
 	for id := len(d.byID); id < d.names.Len(); id++ {
 		if !d.admit(d.names.Key(id)) {
 			return
@@ -203,7 +204,7 @@ func (d *categoryCounts) addColumn(in *batchCounter, column int, filter feature.
 		if first != nil {
 			at = int(first[at])
 		}
-		d.byID[in.ids[at]] += rows.Of(int(row))
+		d.byID[in.IDs[at]] += rows.Of(int(row))
 	}
 }
 

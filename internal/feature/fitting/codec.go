@@ -20,14 +20,15 @@ import (
 
 // A marshaled Fit consists of fitMagic, which ends with the format's version, the plan's fingerprint, the values that
 // Fit.code lists, and the CRC32C of all that.
-const fitMagic = "PFIT\x06"
+const fitMagic = "PFIT\x07"
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // fingerprint is a hash of all that the meaning of a Fit depends on.
 func (p *Plan) fingerprint() uint64 {
 	// The plan always marshals, since Compile rejects NaN and infinity.
-	text := panics.Must(json.Marshal([]any{p.config, p.sparse, p.names, p.terms, p.limits, p.unique, p.config.Rules, p.spec.Kinds, p.spec.Commas, p.spec.Target, p.spec.HoldsOut()}))
+	text := panics.Must(json.Marshal([]any{p.config, p.sparse, p.names, p.terms, p.limits, p.unique, p.config.Rules, p.spec.Kinds, p.spec.Commas, p.spec.Target,
+		p.spec.HoldsOut(), p.spec.LikelyTimes}))
 	return murmur3.Sum64(append(text, strings.Join(p.spec.CaseVariants, "\x00")...))
 }
 
@@ -124,11 +125,7 @@ func (ff *featureFit) code(c *stats.Codec) {
 }
 
 func (cf *columnFit) code(c *stats.Codec) {
-	for i, mode := range cf.modes {
-		if mode != notProfiled {
-			cf.profiles[i].Code(c)
-		}
-	}
+	cf.Code(c)
 	for i := range cf.stats {
 		cf.stats[i].code(c)
 		if len(cf.plan.config.Unreadable) > 0 {

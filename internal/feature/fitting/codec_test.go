@@ -259,5 +259,5 @@ func TestFitEncodingIsStable(t *testing.T) {
 			sum.Write(encoded)
 		}
 	}
-	same(t, fmt.Sprintf("%.8x", sum.Sum(nil)), "7e6830c94a99e2e1")
+	same(t, fmt.Sprintf("%.8x", sum.Sum(nil)), "a11bfed35d703e87")
 }

@@ -4,6 +4,8 @@ import (
 	"math"
 
 	"parley/internal/feature"
+	"parley/internal/feature/profile"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
 	"parley/internal/parse/coltype"
 )
@@ -15,35 +17,36 @@ type columnFit struct {
 	plan    *Plan
 	binding *feature.Binding // that of the Fit
 
-	stats    []columnStats     // missing cells, ranges and sums
-	modes    []profileMode     // whether a column is profiled, and as what; they never change
-	profiles []coltype.Profile // what the cells look like; empty for a column that is notProfiled
-	unique   uniquenessCheck   // the cells of the column of data.quality.unique, if there is one
+	*profile.Table // what the cells look like; a column that is notProfiled has an empty profile
+
+	stats  []columnStats   // missing cells, ranges and sums
+	modes  []profileMode   // whether a column is profiled, and as what; they never change
+	unique uniquenessCheck // the cells of the column of data.quality.unique, if there is one
 }
 
 func newColumnFit(p *Plan, b *feature.Binding) columnFit {
 	cf := columnFit{
-		plan:     p,
-		binding:  b,
-		stats:    make([]columnStats, len(p.names)),
-		modes:    profileModes(b),
-		profiles: make([]coltype.Profile, len(p.names)),
+		plan:    p,
+		binding: b,
+		stats:   make([]columnStats, len(p.names)),
+		modes:   profileModes(b),
 	}
+	settings := coltype.Profile{Rules: p.config.Rules, Commas: p.spec.Commas, Locale: p.spec.Locale}
+	cf.Table = profile.NewTable(buffer.Map(buffer.Sequence[int](len(p.names)), cf.tableMode), settings)
+	cf.Sample = p.newSample()
 	for i := range cf.stats {
 		cf.stats[i].least, cf.stats[i].most = math.Inf(1), math.Inf(-1)
-		cf.profiles[i].Rules = p.config.Rules
-		cf.profiles[i].Commas = p.spec.Commas
-		cf.profiles[i].Locale = p.spec.Locale
+		cf.Columns[i].Integers = p.examined()[i]
 	}
 	return cf
 }
 
 // countMissing counts the missing cells, and collects the values for data.quality.unique.
-func (cf *columnFit) countMissing(in *batchCounter) {
+func (cf *columnFit) countMissing(in *profile.Counter) {
 	for i := range cf.stats {
 		unique := cf.plan.names[i] == cf.plan.unique
 		if !unique && (in.AllGood() || in.Column(i).Missing == nil) {
-			cf.stats[i].missing += in.countMissing(i)
+			cf.stats[i].missing += in.CountMissing(i)
 			continue
 		}
 		c := in.Column(i)
@@ -60,7 +63,7 @@ func (cf *columnFit) countMissing(in *batchCounter) {
 }
 
 // countNumbers updates the statistics of the columns that were parsed as numbers.
-func (cf *columnFit) countNumbers(in *batchCounter) {
+func (cf *columnFit) countNumbers(in *profile.Counter) {
 	for i := range cf.stats {
 		if !in.ParsedAsNumbers(i) {
 			continue
@@ -71,13 +74,13 @@ func (cf *columnFit) countNumbers(in *batchCounter) {
 			c.most = max(c.most, d.Most)
 			c.total.AddDense(d)
 		} else {
-			c.add(in.count(i).values)
+			c.add(in.Count(i).Values)
 		}
 	}
 }
 
 // countTimes updates the statistics of the columns that were parsed as datetimes.
-func (cf *columnFit) countTimes(in *batchCounter) {
+func (cf *columnFit) countTimes(in *profile.Counter) {
 	for i := range cf.stats {
 		if in.ParsedAsTimes(i) && !cf.binding.Options.IgnoresZones {
 			cf.stats[i].times.add(in, i)
@@ -87,8 +90,8 @@ func (cf *columnFit) countTimes(in *batchCounter) {
 
 // merge adds the statistics of other, which stays as it is.
 func (cf *columnFit) merge(other *columnFit) {
+	cf.Merge(other.Table)
 	for i := range cf.stats {
-		cf.profiles[i].Merge(&other.profiles[i])
 		cf.stats[i].merge(&other.stats[i])
 	}
 	cf.unique.merge(&other.unique)
@@ -122,13 +125,4 @@ func (c *columnStats) merge(d *columnStats) {
 	c.least, c.most = min(c.least, d.least), max(c.most, d.most)
 	c.total.Merge(&d.total)
 	c.times.merge(&d.times)
-}
-
-// counts reports whether a column of integers has the range and the mean of row numbers that begin at 0 or 1.
-func (c *columnStats) counts() bool {
-	n := float64(c.numbers)
-	if c.least != 0 && c.least != 1 || c.most-c.least != n-1 {
-		return false
-	}
-	return c.total.Over(c.numbers) == (c.least+c.most)/2
 }

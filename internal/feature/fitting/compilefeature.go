@@ -57,7 +57,7 @@ func (c *planCompiler) automatic() {
 		case c.Has("data.features", name):
 			r.Auto = append(r.Auto, name)
 			if vector, first := strings.CutSuffix(name, ".0"); first && !c.spec.Selects && r.Rules.Has(compat.VectorLengths) {
-				c.addVector(vector, false)
+				c.addVector(vector, !r.Rules.IsFrozen() && slices.Contains(c.spec.Vectors, vector))
 			}
 		}
 	}
@@ -85,8 +85,8 @@ func (c *planCompiler) readings() {
 		if !auto.Has(name) && c.repeatsFeatures(name, reading) {
 			continue
 		}
-		if reading == cell.AsNumber && c.spec.Decomposition != nil && r.IsNumeric(name) {
-			continue // a draft lists the column because of this entry
+		if reading == cell.AsNumber && !auto.Has(name) && r.IsNumeric(name) {
+			continue // it only says that the column has no missing value codes
 		}
 		isLabel := r.Label != nil && r.Label.Column == name
 		typedLabel := isLabel && (reading == cell.AsNumber || reading == cell.AsCategory && r.Label.MayBeNamed())

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"parley/internal/feature"
+	"parley/internal/feature/profile"
 	"parley/internal/numeric/stats"
 )
 
@@ -22,7 +23,7 @@ func cutPart(key []byte) (value, rest []byte, ok bool) {
 }
 
 // rawKey appends the key under which a fit counts a row's category of feature i.
-func (ff *featureFit) rawKey(key []byte, in *batchCounter, i, row int) []byte {
+func (ff *featureFit) rawKey(key []byte, in *profile.Counter, i, row int) []byte {
 	b := ff.binding
 	parts := b.Features[i].Parts
 	var scratch [16]byte // for the bits of a number, or the name of the missing category

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"parley/internal/feature"
+	"parley/internal/feature/profile"
 	"parley/internal/job/compat"
 	"parley/internal/numeric/stats"
 	"parley/internal/parse/cell"
@@ -26,7 +27,7 @@ type datetimePartCounts struct {
 }
 
 // addDailyLabels counts the labels of a batch by the dates of inferred column i, if it has some. l has read them.
-func (ff *featureFit) addDailyLabels(in *batchCounter, i int, l *LabelFit) {
+func (ff *featureFit) addDailyLabels(in *profile.Counter, i int, l *LabelFit) {
 	labels := ff.auto[i].times.labels
 	if labels == nil || ff.binding.LabelAt < 0 {
 		return
@@ -44,7 +45,7 @@ func (ff *featureFit) addDailyLabels(in *batchCounter, i int, l *LabelFit) {
 	}
 }
 
-func (c *datetimePartCounts) add(in *batchCounter, column int) {
+func (c *datetimePartCounts) add(in *profile.Counter, column int) {
 	t := in.Times(column)
 	for row, state := range t.States {
 		switch n := in.Counts.Of(row); {

@@ -124,9 +124,13 @@ func (a *inferredColumnStats) countBooleans() bool {
 }
 
 // mayCountTerm reports whether a column may hold the counts of a term, even one such as "user". d may be nil.
-func (d *Decomposition) mayCountTerm(m *stats.ExactMoments) bool {
+func (d *Decomposition) mayCountTerm(p *coltype.Profile) bool {
 	const mostCount = 1000
-	return d.isNonnegative() && m.Present > 0 && (m.Min() == 0 || m.Missing > 0) && m.Max() <= mostCount
+	if !d.isNonnegative() || p.Numbers == 0 {
+		return false
+	}
+	least, most := p.Bounds()
+	return (least == 0 || p.Missing+p.SpelledMissing() > 0) && most <= mostCount
 }
 
 // whyNotCounts returns why a model of non-negative values leaves out an inferred numeric column, or "". Since nothing
@@ -136,8 +140,8 @@ func (f *Fit) whyNotCounts(name string) string {
 	if !f.plan.spec.Decomposition.isNonnegative() || auto < 0 || !f.reading(name).IsNumber() {
 		return ""
 	}
-	n, p := f.categoryStatsOf(column, auto), &f.columns.profiles[column]
-	if n.RowNumbers && p.Values() >= coltype.MinValues || n.IDName && p.Fractions == 0 {
+	n, p := f.categoryStatsOf(column, auto), &f.columns.Columns[column]
+	if p.Values() >= coltype.MinValues && f.numbersRows(column) || n.IDName && p.Fractions == 0 {
 		return "it looks like a row number or an id: to use it, list the columns in data.features"
 	}
 	return ""

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"parley/internal/feature"
+	"parley/internal/feature/profile"
 	"parley/internal/numeric/stats"
 	"parley/internal/param"
 )
@@ -56,7 +57,7 @@ func (l *LabelFit) addExact(x float64, cell []byte, n int64, weighs bool, first 
 }
 
 // countExact counts the label of a good row of a table, which is a number.
-func (l *LabelFit) countExact(in *batchCounter, first BatchOrigin, row int) {
+func (l *LabelFit) countExact(in *profile.Counter, first BatchOrigin, row int) {
 	b := l.binding
 	if l.plan.spec.Target == NoTarget || b.Label.Above != nil {
 		return

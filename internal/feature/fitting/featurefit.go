@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/feature"
+	"parley/internal/feature/profile"
 	"parley/internal/job/compat"
 	"parley/internal/linalg/parallel"
 	"parley/internal/numeric/stats"
@@ -56,7 +57,7 @@ func newFeatureFit(p *Plan, b *feature.Binding) featureFit {
 }
 
 // add counts the good rows of a batch whose cells have been checked. labels has read their labels.
-func (ff *featureFit) add(in *batchCounter, labels *LabelFit) {
+func (ff *featureFit) add(in *profile.Counter, labels *LabelFit) {
 	for i := range ff.listed {
 		ff.addListed(in, i)
 	}
@@ -67,7 +68,7 @@ func (ff *featureFit) add(in *batchCounter, labels *LabelFit) {
 }
 
 // addListed updates the statistics of feature i of the plan.
-func (ff *featureFit) addListed(in *batchCounter, i int) {
+func (ff *featureFit) addListed(in *profile.Counter, i int) {
 	fit, spec := &ff.listed[i], &ff.binding.Features[i]
 	if spec.Kind == feature.CategoryKind {
 		if ff.binding.HashBits == 0 || ff.plan.countsHashed(i) {
@@ -80,7 +81,7 @@ func (ff *featureFit) addListed(in *batchCounter, i int) {
 		fit.moments.AddDense(d, squares)
 		return
 	}
-	values, missing := in.countSinglePrepared(ff.binding.Prepared[i])
+	values, missing := in.CountPrepared(ff.binding.Prepared[i])
 	fit.moments.Missing += missing
 	if spec.Kind != feature.BinnedKind {
 		fit.moments.AddAll(values, squares)
@@ -94,7 +95,7 @@ func (ff *featureFit) addListed(in *batchCounter, i int) {
 }
 
 // addCategories counts the categories of a categorical or crossed feature.
-func (ff *featureFit) addCategories(in *batchCounter, i int) {
+func (ff *featureFit) addCategories(in *profile.Counter, i int) {
 	d, parts := &ff.listed[i].dictionary, ff.binding.Features[i].Parts
 	if ff.binding.Features[i].IsClock() {
 		ff.addClock(in, i)
@@ -119,7 +120,7 @@ func (ff *featureFit) addCategories(in *batchCounter, i int) {
 }
 
 // addClock is addCategories for a datetime part other than the year.
-func (ff *featureFit) addClock(in *batchCounter, i int) {
+func (ff *featureFit) addClock(in *profile.Counter, i int) {
 	d, t := &ff.listed[i].dictionary, in.Times(ff.binding.PartsAt[i][0])
 	part := ff.binding.TimeParts[i][0]
 	var counts [feature.MaxClock]int64

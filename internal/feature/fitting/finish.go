@@ -266,7 +266,7 @@ func (t *transformBuilder) markBinary() {
 		if at := t.plan.index.Of(spec.Column); at >= 0 && t.fit.columns.stats[at].least == 0 &&
 			t.fit.columns.stats[at].most == 1 {
 			spec.Binary = t.Config.Rules.Has(compat.BooleanDigits) &&
-				t.fit.columns.profiles[at].Fractions+t.fit.columns.profiles[at].Others == 0
+				t.fit.columns.Columns[at].Fractions+t.fit.columns.Columns[at].Others == 0
 		}
 	}
 }

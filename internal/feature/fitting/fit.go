@@ -2,6 +2,7 @@ package fitting
 
 import (
 	"parley/internal/feature"
+	"parley/internal/feature/profile"
 	"parley/internal/job/compat"
 	"parley/internal/numeric/stats"
 	"parley/internal/parse/cell"
@@ -49,7 +50,7 @@ type rowLocation struct {
 type Fit struct {
 	plan    *Plan
 	binding feature.Binding // where the columns of the plan are in a batch
-	in      batchCounter    // parses the current batch, and counts its values
+	in      profile.Counter // parses the current batch, and counts its values
 
 	rows       int64            // all that were added, including bad ones
 	bad        map[string]int64 // the bad rows, by error code
@@ -66,6 +67,7 @@ type Fit struct {
 	largestColumn int64             // the largest column of sparse rows, or -1
 	largestValue  largestValueStats // of sparse rows
 
+	types   *openTypes              // caches open; nil after the statistics have changed
 	settled map[string]cell.Reading // the column types that Settle has fixed, or nil
 
 	held *Fit // of the rows that are not trained on; nil unless Spec.HoldsOut
@@ -108,12 +110,12 @@ func (p *Plan) newFit() *Fit {
 // add counts all rows of a batch.
 func (f *Fit) add(b *table.Batch, first BatchOrigin) {
 	in := &f.in
-	f.all = nil
+	f.all, f.types = nil, nil
 	f.labels.merged = nil
-	in.start(b, &f.binding)
+	in.Start(b, &f.binding)
 	f.findCounts(in, first)
 	f.addWeightless(in, first)
-	f.columns.profile(in)
+	f.columns.Add(in, first.position)
 	f.columns.countMissing(in)
 	f.labels.read(in)
 	if f.module.encoder != nil {
@@ -150,7 +152,7 @@ func (f *Fit) add(b *table.Batch, first BatchOrigin) {
 
 // AddSparse counts sparse rows, and marks those as bad whose label data.quality.labels does not allow.
 func (f *Fit) AddSparse(rows *batch.CSR, bad *table.BadRows, first BatchOrigin) {
-	f.all = nil
+	f.all, f.types = nil, nil
 	for row := range rows.Rows() {
 		side := f.fitAt(first.position(row))
 		side.rows++
@@ -183,7 +185,7 @@ func (f *Fit) addSparseRow(rows *batch.CSR, row int, first BatchOrigin) {
 }
 
 // addWeightless counts the labels of the rows of weight 0, and hides the rows from all that follows.
-func (f *Fit) addWeightless(in *batchCounter, first BatchOrigin) {
+func (f *Fit) addWeightless(in *profile.Counter, first BatchOrigin) {
 	in.FindWeightless()
 	for _, row := range in.Weightless {
 		if f.binding.LabelAt >= 0 {

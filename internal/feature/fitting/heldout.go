@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
 	"parley/internal/rows/table"
@@ -35,7 +36,7 @@ func (f *Fit) Add(b *table.Batch, first BatchOrigin) {
 	}
 	var weights []float64
 	if f.plan.spec.Counted && f.binding.WeightAt >= 0 {
-		f.in.start(b, &f.binding)
+		f.in.Start(b, &f.binding)
 		weights = f.in.Numbers(f.binding.WeightAt).Values
 	}
 	f.AddSplit(b, first, func(row int) bool {
@@ -109,11 +110,15 @@ func (f *Fit) AllRows() *Fit {
 }
 
 // describeBoth sets the receiver's category statistics to those of the training and held-out rows together. If the
-// training rows have very many, a few more would not change the column's type, so their description is enough.
+// training rows have very many, the others count as different ones, which spares copying them.
 func (a *inferredColumnStats) describeBoth(train, held *inferredColumnStats) {
 	const mostCopied = 10_000
 	if train.values.full || train.values.distinct() > mostCopied {
-		a.described = new(train.categoryStats())
+		both, more := train.categoryStats(), held.categoryStats()
+		if !train.values.full {
+			both.Merge(coltype.CategoryStats{Distinct: more.Distinct, Words: more.Words, Bytes: more.Bytes})
+		}
+		a.described = &both
 		return
 	}
 	a.values.singles = held.values.singles
@@ -126,7 +131,7 @@ func (a *inferredColumnStats) describeBoth(train, held *inferredColumnStats) {
 
 // ReadingsOfAllRows returns the column types of Readings, adjusted so that the rows of a random holdout can be parsed
 // too. A column that is numeric or a datetime in the training rows gets the type and notation that all of its cells
-// suggest. changed reports whether any column was adjusted.
+// suggest. changed reports whether any column was adjusted. Open columns have the types of all rows anyway.
 func (f *Fit) ReadingsOfAllRows() (readings map[string]cell.Reading, changed bool) {
 	readings = f.Readings()
 	if readings == nil || !f.plan.spec.holdsOutAtRandom() {
@@ -142,15 +147,6 @@ func (f *Fit) ReadingsOfAllRows() (readings map[string]cell.Reading, changed boo
 		}
 	}
 	return readings, changed
-}
-
-// numbersRows reports whether a column is a row counter. A random holdout leaves gaps in one, so all rows are examined.
-func (f *Fit) numbersRows(column int) bool {
-	c := &f.columns.stats[column]
-	if f.held != nil && f.plan.spec.holdsOutAtRandom() {
-		c = &f.AllRows().columns.stats[column]
-	}
-	return c.counts()
 }
 
 // UseAllLabels makes Finish take the classes, the ids of events and the number of sparse columns from all rows, so that

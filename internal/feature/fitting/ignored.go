@@ -118,8 +118,8 @@ func (f *Fit) Revised(t *feature.Transform) []coltype.Decision {
 			d = coltype.Decision{Column: name, As: cell.AsNumber, Rows: f.rows, Why: coltype.WhyPlain}
 		}
 		if b := notes[name]; b != nil {
-			reviseDecision(b, &d, numbers[name], &f.columns.profiles[i], uses[name] == 1)
-			f.plan.spec.Decomposition.explain(&d, numbers[name], &f.columns.profiles[i])
+			reviseDecision(b, &d, numbers[name], &f.columns.Columns[i], uses[name] == 1)
+			f.plan.spec.Decomposition.explain(&d, numbers[name], &f.columns.Columns[i])
 		}
 		if why := cmp.Or(f.whyNotForTrees(name), f.whyNotCounts(name)); why != "" || tooMany[name] {
 			d.As, d.Why = cell.AsIgnored, cmp.Or(why, whyTooMany(name))
@@ -171,9 +171,10 @@ func Constant(column string, least, most float64, rows int64) *coltype.Decision 
 	return &coltype.Decision{Column: column, As: cell.AsIgnored, Rows: rows, Why: whyConstant}
 }
 
-// TooManyIDs returns the decision about a column of ids with more values than a Fit counts, else nil.
-func TooManyIDs(column string, n coltype.CategoryStats, rows int64) *coltype.Decision {
-	if !n.IDName || n.Distinct <= maxAutoCategories && float64(n.Bytes)*float64(n.Distinct) <= maxAutoBytes*float64(rows) {
+// TooManyIDs returns the decision about a column of ids with more values than a Fit counts, else nil. bytes is their mean
+// length.
+func TooManyIDs(column string, distinct int64, bytes float64, rows int64) *coltype.Decision {
+	if !coltype.IsIDName(column) || distinct <= maxAutoCategories && bytes*float64(distinct) <= maxAutoBytes {
 		return nil
 	}
 	return &coltype.Decision{Column: column, As: cell.AsIgnored, Rows: rows, Why: whyTooMany(column)}

@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"parley/internal/feature"
+	"parley/internal/feature/profile"
 	"parley/internal/job/compat"
 	"parley/internal/numeric/stats"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
-	"parley/internal/rows/table"
 )
 
 // profileMode says whether a Fit profiles a column, and whether as numbers or as datetimes.
@@ -61,24 +61,24 @@ func profileModes(b *feature.Binding) []profileMode {
 	return out
 }
 
-// profile profiles all cells of a batch, before any row is marked bad.
-func (cf *columnFit) profile(in *batchCounter) {
-	for i, what := range cf.modes {
-		p := &cf.profiles[i]
-		switch {
-		case what == notProfiled:
-		case what == profileTimes || cf.binding.Readings[i].IsTime():
-			in.profileTimes(p, i, slices.Contains(cf.plan.spec.LikelyTimes, cf.plan.names[i]))
-		case in.Dense(i) != nil:
-			p.AddDense(in.Dense(i))
-		default:
-			in.profileNumbers(p, i, cf.mayHaveUnit(i))
-		}
+// tableMode returns how package profile reads a column.
+func (cf *columnFit) tableMode(column int) profile.Mode {
+	switch name := cf.plan.names[column]; {
+	case cf.modes[column] == notProfiled:
+		return profile.Skipped
+	case slices.Contains(cf.plan.spec.LikelyTimes, name):
+		return profile.LikelyTimes
+	case cf.modes[column] == profileTimes || cf.binding.Readings[column].IsTime():
+		return profile.Times
+	case cf.mayHaveUnit(column):
+		return profile.Measures
+	case cf.plan.isOpen(name):
+		return profile.Inferred
 	}
+	return profile.Numbers
 }
 
-// mayHaveUnit reports whether the job declares a column numeric, so that its numbers may have a unit, as in 74 bhp. A
-// column whose type is inferred stays categorical, since the type of a job's inputs must not change between releases.
+// mayHaveUnit reports whether the job declares a column numeric, so that its numbers may have a unit, as in 74 bhp.
 func (cf *columnFit) mayHaveUnit(column int) bool {
 	name := cf.plan.names[column]
 	switch given := cf.plan.config.Read[name]; {
@@ -90,38 +90,21 @@ func (cf *columnFit) mayHaveUnit(column int) bool {
 	return cf.modes[column] == profileNumbers && !cf.plan.auto.Has(name)
 }
 
-// profileTimes adds the cells of a datetime column to its profile. If its type is only assumed, cells such as 20240131
-// count as the numbers that inference takes them for.
-func (in *batchCounter) profileTimes(p *coltype.Profile, column int, assumed bool) {
-	c := in.Column(column)
-	for row, state := range in.Times(column).States {
-		switch {
-		case state == feature.CellPresent && (!assumed || c.Kind == table.Time || cell.HasDateShape(in.Cell(column, row))):
-			p.Others++
-			p.Times++
-		case in.Bad[row]:
-		case c.IsMissing(row):
-			p.Missing++
-		case !assumed:
-			p.AddTime(in.Cell(column, row), 1)
-		default:
-			p.Add(in.Cell(column, row), 1)
-		}
-	}
-}
-
 // reading returns the type and notation of a column: those of the Spec, or else the inferred ones.
 func (f *Fit) reading(name string) cell.Reading {
 	if r, ok := f.module.reading(f, name); ok {
 		return r
+	}
+	if f.plan.isOpen(name) {
+		return f.open().byName[name].Reading
 	}
 	i, given := f.plan.index.Of(name), cmp.Or(f.plan.config.Read[name], f.settled[name])
 	if r := f.columns.declaredNumbers(i, given); r != cell.Undecided {
 		return r
 	}
 	switch {
-	case !f.columns.profiles[i].HasClocks() && !f.columns.profiles[i].HasPeriods(), !f.columns.mayBeTimes(i, given):
-	case f.columns.profiles[i].HasClocks():
+	case !f.columns.Columns[i].HasClocks() && !f.columns.Columns[i].HasPeriods(), !f.columns.mayBeTimes(i, given):
+	case f.columns.Columns[i].HasClocks():
 		return cell.TimeOfDay
 	default:
 		return cell.Period
@@ -134,23 +117,23 @@ func (f *Fit) reading(name string) cell.Reading {
 	}
 	auto := f.plan.auto.Of(name)
 	if auto >= 0 {
-		r, _ := inferType(&f.columns.profiles[i], f.plan.spec.Kinds[name], f.categoryStatsOf(i, auto))
+		r, _ := f.frozenType(i, auto)
 		return r
 	}
 	// The job has set the type, so only the notation is inferred. Labels may be numbers or strings.
-	r := f.columns.profiles[i].DecideWithoutLimits(cell.Undecided, coltype.CategoryStats{})
+	r := f.columns.Columns[i].DecideWithoutLimits(cell.Undecided, coltype.CategoryStats{})
 	// Early training rows may have only dates such as 1/2/11. The other rows then tell the order of day and month, as
 	// they do for data.split.time.
-	if r == cell.AsIgnored && f.columns.profiles[i].DayFirst > 0 && f.held != nil {
-		r = f.held.columns.profiles[i].DateOrder()
+	if r == cell.AsIgnored && f.columns.Columns[i].DayFirst > 0 && f.held != nil {
+		r = f.held.columns.Columns[i].DateOrder()
 	}
 	switch {
 	case r.HasFormat() && (f.columns.modes[i] == profileTimes) == r.IsTime():
 		return r
 	case r.IsTime() && f.plan.config.Rules.Has(compat.NumericTimes) && f.plan.config.IsNumeric(name):
 		return r
-	case r == cell.AsNumber && i == f.binding.LabelAt && f.columns.profiles[i].Numbers > 0 &&
-		f.columns.profiles[i].NonNumeric() > 0:
+	case r == cell.AsNumber && i == f.binding.LabelAt && f.columns.Columns[i].Numbers > 0 &&
+		f.columns.Columns[i].NonNumeric() > 0:
 		return r
 	case r == cell.AsCategory && i == f.binding.LabelAt && f.labels.namesDigits():
 		return r
@@ -169,7 +152,7 @@ func (cf *columnFit) mayBeTimes(column int, given cell.Reading) bool {
 // declaredNumbers returns the reading of a column that the job declares numeric if it has durations, a unit or limits,
 // and otherwise cell.Undecided.
 func (cf *columnFit) declaredNumbers(column int, given cell.Reading) cell.Reading {
-	p := &cf.profiles[column]
+	p := &cf.Columns[column]
 	switch {
 	case !cf.mayHaveUnit(column):
 		return cell.Undecided
@@ -194,14 +177,13 @@ func (f *Fit) categoryStatsOf(column, auto int) coltype.CategoryStats {
 	if f.plan.spec.Counted {
 		n.Bytes, n.Words = 0, 0
 	}
-	n.RowNumbers = f.columns.profiles[column].Fractions+f.columns.profiles[column].Others == 0 && f.numbersRows(column)
 	n.IDName = isIDName(f.plan.names[column], f.plan.config.Rules)
 	n.CodeName = f.plan.config.Rules.Has(compat.CodeNames) && coltype.IsCodeName(f.plan.names[column])
-	if f.plan.spec.Decomposition.mayCountTerm(&f.features.auto[auto].moments) {
+	if f.plan.spec.Decomposition.mayCountTerm(&f.columns.Columns[column]) {
 		n.IDName, n.CodeName = false, false
 	}
-	n.RatioName = f.columns.profiles[column].Clocks > 0 && coltype.IsRatioName(f.plan.names[column])
-	n.DurationName = f.columns.profiles[column].Durations > 0 && coltype.IsDurationName(f.plan.names[column])
+	n.RatioName = f.columns.Columns[column].Clocks > 0 && coltype.IsRatioName(f.plan.names[column])
+	n.DurationName = f.columns.Columns[column].Durations > 0 && coltype.IsDurationName(f.plan.names[column])
 	return n
 }
 
@@ -242,7 +224,7 @@ func (f *Fit) Settle(readings map[string]cell.Reading) bool {
 			continue
 		}
 		auto := f.plan.auto.Has(name)
-		if auto && r == cell.AsCategory && f.columns.profiles[i].Numbers > 0 && f.binding.HashBits == 0 {
+		if auto && r == cell.AsCategory && f.columns.Columns[i].Numbers > 0 && f.binding.HashBits == 0 {
 			a := &f.features.auto[f.plan.auto.Of(name)]
 			if a.numbers == nil || a.numbers.full {
 				return false
@@ -252,7 +234,7 @@ func (f *Fit) Settle(readings map[string]cell.Reading) bool {
 		if r == cell.AsCategory && i == f.binding.LabelAt {
 			return false
 		}
-		if p := &f.columns.profiles[i]; r.HasFormat() || r == cell.AsTime ||
+		if p := &f.columns.Columns[i]; r.HasFormat() || r == cell.AsTime ||
 			r == cell.AsNumber && (auto && p.Others > 0 || i == f.binding.LabelAt && p.NonNumeric() > 0) {
 			return false
 		}
@@ -284,76 +266,39 @@ func (f *Fit) Decisions() (all []coltype.Decision) {
 		if r == cell.Undecided || r == cell.AsCategory && i == f.binding.LabelAt {
 			continue
 		}
-		profile := f.columns.profiles[i]
+		cells := f.columns.Columns[i]
 		// Leave out the notes on outliers and on text. These models keep outliers, and Revised reports text columns.
 		if f.plan.spec.Trees || f.events != nil {
-			profile.Magnitudes, names.Words = stats.MagnitudeHistogram{}, 0
+			cells.Magnitudes, names.Words = stats.MagnitudeHistogram{}, 0
 		} else if f.plan.spec.Decomposition != nil {
-			profile.Magnitudes = stats.MagnitudeHistogram{}
+			cells.Magnitudes = stats.MagnitudeHistogram{}
 		}
-		if d := profile.Decision(name, f.plan.spec.Kinds[name], r, names); d != nil {
-			d.Doubt = r == cell.AsNumber && f.columns.profiles[i].Strays() > 0 && f.plan.auto.Has(name)
+		if d := cells.Decision(name, f.plan.spec.Kinds[name], r, names); d != nil {
+			d.Doubt = r == cell.AsNumber && f.columns.Columns[i].Strays() > 0 && f.plan.auto.Has(name)
 			if times, auto := &f.columns.stats[i].times, f.plan.auto.Has(name); r.IsTime() && auto && !f.plan.spec.Trees {
 				d.NoteRange(times.seconds.Min, times.seconds.Max)
 			} else if r == cell.AsTime && !auto {
 				d.Why = "its values are datetimes, converted to days since 1970"
 			}
-			if n := f.columns.stats[i].unreadable; profile.AreMarkers(n) ||
+			if n := f.columns.stats[i].unreadable; cells.AreMarkers(n) ||
 				n > 0 && slices.Contains(f.plan.spec.Marked, name) {
 				d.Why, d.Doubt = coltype.WhyMarked(name, n, f.columns.stats[i].markers), false
 			}
+			if why := f.whyFound(name); why != "" {
+				d.Why = why
+			}
 			all = append(all, *d)
+		} else if why := f.whyFound(name); why != "" {
+			all = append(all, coltype.Decision{Column: name, As: r, Rows: f.rows, Why: why})
 		}
 	}
 	return append(all, f.labelClasses().decisions(f.rows)...)
 }
 
-// profileNumbers adds the cells of a column to its profile. In bad rows it only counts numbers that are parsed already.
-// units asks to count all numbers with a unit, even those such as 12cm that a quick test takes for names.
-func (in *batchCounter) profileNumbers(p *coltype.Profile, column int, units bool) {
-	cells, rows := in.frequenciesOf(column)
-	n := cells.Numbers(column)
-	p.AddNumbers(in.countAll(column).values, n.Typed)
-	good := in.count(column)
-	p.Missing += good.absent
-	p.Others += good.wrong
-	in.texts.Reset()
-	for _, row := range n.Unusual {
-		if times := rows.Of(int(row)); times > 0 {
-			in.profileUnusual(p, cells, column, int(row), times)
-		}
+// whyFound returns what the Findings say about a column, or "".
+func (f *Fit) whyFound(name string) string {
+	if codes := f.plan.config.MissingCodes[name]; codes != nil {
+		return whyCodes(name, codes)
 	}
-	for id, times := range in.texts.Counts {
-		p.AddOther(in.texts.Keys.Key(id), times)
-	}
-	for row := 0; units && good.wrong > 0 && row < len(n.States); row++ {
-		if n.States[row] == feature.CellWrong && !cells.Bad[row] && rows.Of(row) > 0 &&
-			!p.MayBeFormatted(cells.Cell(column, row)) {
-			p.AddMeasure(cells.Cell(column, row), rows.Of(row))
-		}
-	}
-}
-
-// profileUnusual corrects the counts of profileNumbers for a cell in NumericCells.Unusual. It collects texts that may
-// be formatted in in.texts, so that each distinct one is examined once. cells is the parser that has the row.
-func (in *batchCounter) profileUnusual(p *coltype.Profile, cells *feature.Parser, column, row int, times int64) {
-	switch n := cells.Numbers(column); {
-	case n.States[row] == feature.CellPresent:
-		if x := n.Values[row]; !cell.TooLarge(x) {
-			p.AddNotation(cells.Cell(column, row), x, times)
-		}
-	case cells.Bad[row]:
-	case n.States[row] == feature.CellAbsent:
-		if i := cell.MissingSpelling(cells.Cell(column, row)); i >= 0 { // otherwise it is a unit without a number
-			p.Missing -= times
-			p.Spelled[i] += times
-		}
-	case cells.Column(column).Kind == table.Time:
-		p.Times += times
-	default:
-		if text := cells.Cell(column, row); p.MayBeFormatted(text) {
-			p.Others -= times
-			in.texts.Add(text, times)
-		}
-	}
+	return f.Findings().Reasons[name]
 }

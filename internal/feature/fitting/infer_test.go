@@ -16,7 +16,7 @@ func TestCountOfRows(t *testing.T) {
 		d.rows = append(d.rows, []string{fmt.Sprint(i + 1), fmt.Sprint(i + 1980), fmt.Sprint(i % 2)})
 	}
 	all := d.fit(t, Spec{Rules: feature.Rules, Label: &job.Label{Column: "y"}}).Decisions()
-	if len(all) != 1 || !strings.HasPrefix(all[0].String(), "id: number: it is a row number") {
+	if len(all) != 1 || !strings.HasPrefix(all[0].String(), "id: ignore: it numbers the rows") {
 		t.Errorf("%v", all)
 	}
 }

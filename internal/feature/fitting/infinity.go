@@ -19,7 +19,7 @@ func (t *transformBuilder) finishInfinities() {
 			}
 			b, end := &t.States[i], bit(float64(sign)*spec.Scale > 0)
 			ends := []float64{b.FiniteFor(-1), b.FiniteFor(1)}
-			switch seen := t.fit.columns.profiles[t.plan.index.Of(spec.Column)].Infinite[max(0, sign)] > 0; {
+			switch seen := t.fit.columns.Columns[t.plan.index.Of(spec.Column)].Infinite[max(0, sign)] > 0; {
 			case b.Range == nil, t.plan.spec.Decomposition != nil:
 			case t.plan.spec.Trees:
 				// The stand-in lies this many times the range beyond the training data, so that finite numbers in new

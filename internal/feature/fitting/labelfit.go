@@ -2,6 +2,7 @@ package fitting
 
 import (
 	"parley/internal/feature"
+	"parley/internal/feature/profile"
 	"parley/internal/linalg/buffer"
 )
 
@@ -32,7 +33,7 @@ func newLabelFit(p *Plan, b *feature.Binding) LabelFit {
 }
 
 // read reads the labels of a batch and marks rows that have none.
-func (l *LabelFit) read(in *batchCounter) {
+func (l *LabelFit) read(in *profile.Counter) {
 	b := l.binding
 	if b.LabelAt < 0 {
 		return
@@ -44,19 +45,19 @@ func (l *LabelFit) read(in *batchCounter) {
 	}
 }
 
-func (l *LabelFit) readRow(in *batchCounter, row int) {
+func (l *LabelFit) readRow(in *profile.Counter, row int) {
 	l.values, l.numeric = buffer.Resize(l.values, in.Batch.Rows), buffer.Resize(l.numeric, in.Batch.Rows)
 	l.values[row], l.numeric[row] = l.binding.LabelValue(&in.Parser, row)
 }
 
 // count counts the labels of the rows that are good after all checks.
-func (l *LabelFit) count(in *batchCounter, first BatchOrigin) {
+func (l *LabelFit) count(in *profile.Counter, first BatchOrigin) {
 	for row := range in.Bad {
 		l.countRow(in, first, row)
 	}
 }
 
-func (l *LabelFit) countRow(in *batchCounter, first BatchOrigin, row int) {
+func (l *LabelFit) countRow(in *profile.Counter, first BatchOrigin, row int) {
 	if l.cases != nil && !in.Bad[row] {
 		l.cases.add(in, first.position(row), row)
 	}

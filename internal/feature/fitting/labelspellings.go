@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/feature"
+	"parley/internal/feature/profile"
 	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
@@ -36,7 +37,7 @@ func newCaseSample(variants []string, b *feature.Binding) *caseSample {
 	return s
 }
 
-func (s *caseSample) add(in *batchCounter, position int64, row int) {
+func (s *caseSample) add(in *profile.Counter, position int64, row int) {
 	s.Add(string(in.Cell(in.Binding.LabelAt, row)), position, len(s.columns), func(i int) string {
 		return string(in.Cell(s.columns[i], row))
 	})

@@ -21,7 +21,7 @@ func (c *planCompiler) assumeTimes() {
 // ConfirmsTimes reports whether all columns have the types that they would have without Spec.LikelyTimes.
 func (f *Fit) ConfirmsTimes() bool {
 	for _, name := range f.plan.spec.LikelyTimes {
-		p := &f.columns.profiles[f.plan.index.Of(name)]
+		p := &f.columns.Columns[f.plan.index.Of(name)]
 		if p.Numbers > 0 || p.Decide(f.plan.spec.Kinds[name], coltype.CategoryStats{}) != cell.AsTime {
 			return false
 		}
@@ -35,7 +35,7 @@ func (f *Fit) ConfirmsTimes() bool {
 
 // typeNeedsStatistics reports whether a column's type may depend on its coltype.CategoryStats, beside its profile.
 func (cf *columnFit) typeNeedsStatistics(name string) bool {
-	p := &cf.profiles[cf.plan.index.Of(name)]
+	p := &cf.Columns[cf.plan.index.Of(name)]
 	return p.Clocks+p.Periods+p.Durations > 0 || p.Limits(cell.Undecided) != cell.Undecided ||
 		p.Numbers > 0 && (p.Values() > p.Numbers || coltype.HasIDWord(name) || coltype.IsCodeName(name))
 }

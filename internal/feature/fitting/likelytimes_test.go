@@ -31,7 +31,8 @@ func TestLikelyTimes(t *testing.T) {
 		plain := Spec{Rules: feature.Rules, Label: &job.Label{Column: "y"}}
 		guess := plain
 		guess.LikelyTimes = []string{"when", "y"}
-		plain.Read = d.fit(t, plain).Readings()
+		first := d.fit(t, plain)
+		plain.Read, plain.Findings = first.Readings(), first.Findings()
 		f := d.fit(t, guess)
 		if f.ConfirmsTimes() != c.confirmed {
 			t.Errorf("%+v: the opposite is found", c)

@@ -16,20 +16,19 @@ import (
 // The second pass gets them in Spec.Marked, and takes their unreadable cells for missing values. Two markers may mean
 // opposite things, as "too low" and "too high" do, so each frequent one also gets a feature that flags its rows.
 
-// inferType returns the reading of an inferred column, and whether that takes its markers for missing values.
-func inferType(p *coltype.Profile, kind cell.Reading, names coltype.CategoryStats) (r cell.Reading, marked bool) {
-	return p.WithMarkers(p.Decide(kind, names), kind, names, false)
-}
-
 // markedColumns returns the inferred columns whose type rests on their markers, and those with many markers. Other
 // unreadable cells do not count, since the first pass cannot read a notation that it has yet to find.
 func (f *Fit) markedColumns() (names []string) {
 	for i, name := range f.plan.names {
 		marked := slices.Contains(f.plan.spec.Marked, name) ||
-			f.columns.profiles[i].AreMarkers(f.columns.stats[i].markers.rows())
+			f.columns.Columns[i].AreMarkers(f.columns.stats[i].markers.rows())
 		auto := f.plan.auto.Of(name)
-		if auto >= 0 && f.plan.config.Read[name] == cell.Undecided && f.columns.profiles[i].Others > 0 {
-			_, marked = inferType(&f.columns.profiles[i], f.plan.spec.Kinds[name], f.categoryStatsOf(i, auto))
+		switch {
+		case auto < 0 || f.plan.config.Read[name] != cell.Undecided || f.columns.Columns[i].Others == 0:
+		case f.plan.isOpen(name):
+			marked = f.open().byName[name].Marked
+		default:
+			_, marked = f.frozenType(i, auto)
 		}
 		if marked {
 			names = append(names, name)

@@ -31,10 +31,10 @@ func TestNumbersWithUnits(t *testing.T) {
 	}
 }
 
-func TestUnitsDoNotChangeTheInputsOfAJob(t *testing.T) {
+func TestUnitsOfInferredAndOlderColumns(t *testing.T) {
 	train := generated("x", 80, func(i int) string { return fmt.Sprintf("%d bhp", 60+i/2) })
 	f, tr := train.inferred(t, Spec{Rules: feature.Rules})
-	if in := tr.Inputs(); in[0].Type != "category" || !strings.Contains(f.Decisions()[0].Why, "data.read={x: number}") {
+	if in := tr.Inputs(); in[0].Written != "point bhp" {
 		t.Errorf("an inferred column gives %+v, because %q", in, f.Decisions()[0].Why)
 	}
 	numeric := map[string]cell.Reading{"x": cell.AsNumber}

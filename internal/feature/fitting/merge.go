@@ -30,7 +30,7 @@ func (f *Fit) Merge(g *Fit) error {
 // mergeTotals adds the statistics of the rows, labels and columns of g, but not those of its features. g stays as it
 // is.
 func (f *Fit) mergeTotals(g *Fit) {
-	f.all = nil
+	f.all, f.types = nil, nil
 	f.rows += g.rows
 	f.nonzeros += g.nonzeros
 	f.largestColumn = max(f.largestColumn, g.largestColumn)

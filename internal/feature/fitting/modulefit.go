@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"parley/internal/feature"
+	"parley/internal/feature/profile"
 	"parley/internal/numeric/stats"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
@@ -44,7 +45,7 @@ func (m *moduleStats) begin(f *Fit) {
 }
 
 // add describes the cells of a batch, marks its unusable rows, and counts the ids of the others.
-func (m *moduleStats) add(in *batchCounter) {
+func (m *moduleStats) add(in *profile.Counter) {
 	m.describe(in)
 	in.Binding.Check(&in.Parser)
 	m.encoder.Read(&in.Parser)

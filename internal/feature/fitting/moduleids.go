@@ -2,6 +2,7 @@ package fitting
 
 import (
 	"parley/internal/feature"
+	"parley/internal/feature/profile"
 	"parley/internal/linalg/buffer"
 	"parley/internal/rows/dictionary"
 	"parley/internal/usermodel"
@@ -17,7 +18,7 @@ type idCounter struct {
 }
 
 // add counts the ids of the good rows.
-func (n *idCounter) add(d *categoryCounts, k *feature.IDKeys, in *batchCounter) {
+func (n *idCounter) add(d *categoryCounts, k *feature.IDKeys, in *profile.Counter) {
 	if d.full {
 		return
 	}
@@ -29,13 +30,13 @@ func (n *idCounter) add(d *categoryCounts, k *feature.IDKeys, in *batchCounter) 
 		used += int(bit(uses > 0) & bit(starts[used] < ends[used]))
 	}
 	n.used = dictionary.Keys{Text: k.Keys.Text, Start: starts[:used], End: ends[:used]}
-	in.ids = d.names.AddAll(in.ids, &n.used)
+	in.IDs = d.names.AddAll(in.IDs, &n.used)
 	for id := len(d.byID); id < d.names.Len(); id++ {
 		if !d.admit(d.names.Key(id)) {
 			return
 		}
 	}
-	for i, id := range in.ids {
+	for i, id := range in.IDs {
 		d.byID[id] += n.uses[i]
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/feature"
+	"parley/internal/feature/profile"
 	"parley/internal/numeric/stats"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
@@ -81,7 +82,7 @@ func (s *inputStats) addText(text []byte, declared table.Declared) {
 }
 
 // describe updates the inputStats, before any row is marked as bad.
-func (m *moduleStats) describe(in *batchCounter) {
+func (m *moduleStats) describe(in *profile.Counter) {
 	for i := range m.encoder.Columns {
 		c := &m.encoder.Columns[i]
 		s, declared := &m.inputs[c.InputAt], in.Batch.Columns[c.Column].Declared
@@ -99,8 +100,8 @@ func (m *moduleStats) describe(in *batchCounter) {
 	}
 }
 
-func (s *inputStats) addIDs(in *batchCounter, column int) {
-	values, rows := in.frequenciesOf(column)
+func (s *inputStats) addIDs(in *profile.Counter, column int) {
+	values, rows := in.Frequencies(column)
 	cells := values.Column(column)
 	for i := range values.Batch.Rows {
 		if !values.Bad[i] && !cells.IsMissing(i) {
@@ -110,7 +111,7 @@ func (s *inputStats) addIDs(in *batchCounter, column int) {
 	}
 }
 
-func (s *inputStats) addLists(in *batchCounter, c *feature.InputColumn, e *feature.WordEncoder) {
+func (s *inputStats) addLists(in *profile.Counter, c *feature.InputColumn, e *feature.WordEncoder) {
 	cells := in.Column(c.Column)
 	for row, bad := range in.Bad {
 		if bad || cells.IsMissing(row) {
@@ -135,7 +136,7 @@ func (s *inputStats) addLists(in *batchCounter, c *feature.InputColumn, e *featu
 	}
 }
 
-func (s *inputStats) addNumbers(in *batchCounter, c *feature.InputColumn) {
+func (s *inputStats) addNumbers(in *profile.Counter, c *feature.InputColumn) {
 	cells := in.Column(c.Column)
 	for row := 0; row < in.Batch.Rows && !s.unlikeInteger; row++ {
 		_, fault := c.Integer(cells, row)
@@ -174,7 +175,7 @@ func (m *moduleStats) reading(f *Fit, name string) (r cell.Reading, ok bool) {
 	if s.declaresStrings && c.Type == "" { // a second pass must not take them for numbers
 		return cell.Undecided, true
 	}
-	if p := &f.columns.profiles[column]; f.columns.modes[column] == profileNumbers {
+	if p := &f.columns.Columns[column]; f.columns.modes[column] == profileNumbers {
 		switch r := p.DecideWithoutLimits(cell.Undecided, coltype.CategoryStats{}); r {
 		case cell.PointNumber, cell.CommaNumber, cell.PointPercent, cell.CommaPercent:
 			return r, true

@@ -278,7 +278,7 @@ func (f *Fit) Reuse(old *Fit) {
 // AttachCategories adds a merged partition to f, which must not have any other counts of that partition. It keeps no
 // reference to the bytes.
 func (f *Fit) AttachCategories(partition []byte) error {
-	f.all = nil
+	f.all, f.types = nil, nil
 	positions := f.plan.partitioned()
 	return eachMerged(partition, func(s *partitionSection) error {
 		if len(s.terms) > 0 {

@@ -15,12 +15,15 @@ import (
 func (f *Fit) UnreadNotations(given map[string]cell.Reading) (all []param.Warning) {
 	const most = 10
 	for i, name := range f.plan.config.Auto {
+		// Unread times and numbers are often unique, and so are taken for ids.
+		isID := f.reading(name) == cell.AsIgnored && f.Findings().Reasons[name] != "" &&
+			!slices.Contains(f.plan.spec.PartitionKeys, name)
 		if len(all) == most || given[name] != cell.Undecided || f.plan.spec.Kinds[name] == cell.OfLevels ||
-			f.reading(name) != cell.AsCategory {
+			f.reading(name) != cell.AsCategory && !isID {
 			continue
 		}
 		why := coltype.WhyPatterned(name, f.features.auto[i].values.sample())
-		if why == "" && f.columns.profiles[f.plan.index.Of(name)].MayHideMeasurements() {
+		if why == "" && f.columns.Columns[f.plan.index.Of(name)].MayHideMeasurements() {
 			why = fmt.Sprintf("column %s has many different numbers beside other values, so each is a category: "+
 				"data.read.%[1]s=number with data.unreadable=missing reads them as numbers; data.read.%[1]s=category "+
 				"confirms that they are names", name)

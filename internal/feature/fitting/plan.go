@@ -3,6 +3,7 @@ package fitting
 import (
 	"fmt"
 	"slices"
+	"sync"
 
 	"parley/internal/feature"
 	"parley/internal/linalg/buffer"
@@ -13,23 +14,24 @@ import (
 
 // Plan is a Spec that has been checked against the columns of the data. It is immutable.
 type Plan struct {
-	spec    Spec
-	config  feature.Config
-	sparse  bool
-	want    []int       // the position in the data of each column of a batch
-	names   []string    // the name of each column of a batch
-	index   table.Index // of names
-	auto    table.Index // of the columns whose type is inferred
-	paths   []string    // key path of each feature, for messages
-	terms   *text.Options
-	limits  []missingLimit // data.quality.max_missing
-	unique  string         // data.quality.unique
-	minRows int64          // data.quality.min_rows
-	warm    warmStart
-	crossed map[string]bool // the names in crosses, and whether they may be multiplied
-	ignored []string        // the columns that data.features ignores
-	tables  [][]string      // of a user's model, by dictionary
-	whyRest string          // why the remaining columns are not used
+	spec     Spec
+	config   feature.Config
+	sparse   bool
+	want     []int       // the position in the data of each column of a batch
+	names    []string    // the name of each column of a batch
+	index    table.Index // of names
+	auto     table.Index // of the columns whose type is inferred
+	paths    []string    // key path of each feature, for messages
+	terms    *text.Options
+	limits   []missingLimit // data.quality.max_missing
+	unique   string         // data.quality.unique
+	minRows  int64          // data.quality.min_rows
+	warm     warmStart
+	crossed  map[string]bool // the names in crosses, and whether they may be multiplied
+	ignored  []string        // the columns that data.features ignores
+	tables   [][]string      // of a user's model, by dictionary
+	examined func() []bool   // by column of a batch: coltype.Profile.Integers
+	whyRest  string          // why the remaining columns are not used
 }
 
 // missingLimit is the largest fraction of missing values of a column.
@@ -69,6 +71,9 @@ func Compile(s Spec, columns []string, sparse bool) (*Plan, error) {
 		c.features()
 		c.readings()
 		c.assumeTimes()
+		if s.Findings != nil {
+			c.plan.config.MissingCodes = s.Findings.MissingCodes
+		}
 	}
 	c.decomposition()
 	c.warmStart()
@@ -78,6 +83,7 @@ func Compile(s Spec, columns []string, sparse bool) (*Plan, error) {
 	}
 	c.wanted()
 	c.plan.config.Unreadable = c.plan.tolerated()
+	c.plan.examined = sync.OnceValue(c.plan.examinesIntegers)
 	return c.plan, nil
 }
 

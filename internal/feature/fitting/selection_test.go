@@ -44,7 +44,7 @@ func TestListsAndPatterns(t *testing.T) {
 		`{numeric: ["k*", "?[0-9]"]}, {category: c1}`:      "km/h x1 x2 c1=a",
 		`{category: "c*"}, {numeric: "*1"}`:                "c1=a x1",
 		`{numeric: "x**"}, {ignore: ["*2", "x*"]}`:         "x1",
-		`{ignore: ["x**", "*e"]}`:                          "km/h c1=a",
+		`{ignore: ["x**", "*e"]}`:                          "km/h",
 		`{numeric: "k*"}, {numeric: "k*", bins: 2}`:        "km/h km/h bin 0 [0,3.5) km/h bin 1 [3.5,7]",
 		`{numeric: x1}, {numeric: "z*"}`:                   `data.features[1]: no column matches the pattern "z*"`,
 		`{numeric: "xl*"}`:                                 `data.features[0]: the pattern "xl*" matches only columns that have another use (xlabel)`,
@@ -64,11 +64,12 @@ func TestListsAndPatterns(t *testing.T) {
 
 func TestEveryColumnIsAccountedFor(t *testing.T) {
 	unnamed := `"": ` + whyUnnamed
+	constant := "c1: it has the same value in all rows: to use it, set data.read={c1: category}"
 	for keys, want := range map[string][]string{
 		`hash: 8`:                                {"rate: " + whyConstant, unnamed},
 		`features: [{numeric: "x?"}]`:            {unnamed, "km/h, c1, rate, note: " + whyUnlisted},
 		`text: note`:                             {unnamed, "x1, x2, x*, km/h, c1, rate: " + whyBesideText},
-		`text: note, features: [{ignore: "r*"}]`: {unnamed, "rate: " + whyIgnored},
+		`text: note, features: [{ignore: "r*"}]`: {constant, unnamed, "rate: " + whyIgnored},
 	} {
 		d := shop()
 		f := d.fit(t, shopSpec(t, keys))
@@ -93,7 +94,7 @@ func TestManyCategories(t *testing.T) {
 	for i := range oldAutoCategories + 3 {
 		d.rows = append(d.rows, []string{fmt.Sprint("u", i%(oldAutoCategories+1)), strconv.Itoa(i % 7)})
 	}
-	same(t, d.transform(t, Spec{Rules: feature.Rules}).Layout().Names(), []string{"user=u0", "user=u1", "user=(other)", "x"})
+	same(t, d.transform(t, Spec{Rules: 9}).Layout().Names(), []string{"user=u0", "user=u1", "user=(other)", "x"})
 
 	d.rows = d.rows[:100]
 	f := d.plan(t, Spec{Rules: feature.Rules}).NewFit()

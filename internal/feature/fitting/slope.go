@@ -77,7 +77,7 @@ func (t *transformBuilder) findProduct(i int) {
 	var numbers []string
 	for _, p := range spec.Parts {
 		at := t.plan.index.Of(p.Name)
-		if r.MayMultiply(p) && (t.fit.columns.profiles[at].Fractions > 0 ||
+		if r.MayMultiply(p) && (t.fit.columns.Columns[at].Fractions > 0 ||
 			t.fit.columns.stats[at].most-t.fit.columns.stats[at].least > discreteRange) {
 			numbers = append(numbers, p.Name)
 		}

@@ -10,6 +10,7 @@ import (
 	"parley/internal/job/compat"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
+	"parley/internal/plan"
 	"parley/internal/text"
 )
 
@@ -37,6 +38,12 @@ type Spec struct {
 	Rules compat.DataRules
 	// Read has the column types and notations that data.read or an earlier pass has set.
 	Read map[string]cell.Reading
+	// Given is data.read alone.
+	Given map[string]cell.Reading `json:"-"`
+	// Findings are those of an earlier pass, or nil.
+	Findings *plan.Findings `json:",omitempty"`
+	// PartitionKeys and Vectors are those of the manifest.
+	PartitionKeys, Vectors []string `json:",omitempty"`
 	// LikelyTimes lists columns that begin with datetimes. If their type is inferred, a Fit reads them as datetimes at
 	// once, which saves the second pass. Its statistics are valid only if Fit.ConfirmsTimes.
 	LikelyTimes []string
@@ -84,7 +91,7 @@ type Spec struct {
 	// FitsTrainingRows says that those rows have no part in the statistics of the features. It is false for data that
 	// is only checked or converted, and for the interrupted jobs of releases up to 0.3.0.
 	FitsTrainingRows bool `json:",omitempty"`
-	// Rows is the number of rows of the dataset, if it is Counted.
+	// Rows is the number of rows of the dataset, once that is known.
 	Rows int64 `json:",omitempty"`
 	// Split is nil if random rows are held out. Test data need not have its column.
 	Split *job.Split

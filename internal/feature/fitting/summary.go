@@ -71,7 +71,7 @@ func (f *Fit) missing(i int) int64 {
 	if r := f.reading(f.plan.names[i]); r == cell.AsCategory || r == cell.Undecided && i == f.binding.LabelAt {
 		return f.columns.stats[i].missing
 	}
-	return f.columns.stats[i].missing + f.columns.profiles[i].SpelledMissing()
+	return f.columns.stats[i].missing + f.columns.Columns[i].SpelledMissing()
 }
 
 func (f *Fit) faults() []QualityFault {

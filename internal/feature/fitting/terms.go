@@ -1,12 +1,13 @@
 package fitting
 
 import (
+	"parley/internal/feature/profile"
 	"parley/internal/numeric/stats"
 	"parley/internal/process/panics"
 	"parley/internal/text"
 )
 
-func (f *Fit) addDocuments(in *batchCounter) {
+func (f *Fit) addDocuments(in *profile.Counter) {
 	if len(f.binding.Documents.Columns) == 0 || f.terms == nil {
 		return
 	}

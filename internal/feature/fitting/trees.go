@@ -92,7 +92,7 @@ func (f *Fit) whyNotForTrees(name string) string {
 	if !f.plan.spec.Trees || auto < 0 || f.reading(name) != cell.AsCategory {
 		return ""
 	}
-	switch n, values := f.categoryStatsOf(column, auto), f.columns.profiles[column].Values(); {
+	switch n, values := f.categoryStatsOf(column, auto), f.columns.Columns[column].Values(); {
 	case f.features.auto[auto].values.full:
 		return "it has too many distinct values for trees: to use it, train a linear model or fm with data.hash"
 	case coltype.IsText(n, values) && 2*n.Distinct > values:

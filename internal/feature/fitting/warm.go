@@ -75,6 +75,12 @@ func (c *planCompiler) warmStart() {
 	}
 	linkBins(r)
 	r.Read, r.Zones = c.withStyles(earlier.Config.Read), c.earlierZones(&earlier.Config)
+	r.MissingCodes = maps.Clone(r.MissingCodes)
+	for name, codes := range earlier.Config.MissingCodes {
+		if r.IsNumeric(name) {
+			r.MissingCodes = with(r.MissingCodes, name, codes)
+		}
+	}
 }
 
 // numericColumns returns the columns that have a numeric feature after a warm start: one that the job lists, or one

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"parley/internal/feature"
-	"parley/internal/numeric/stats"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
@@ -83,43 +82,11 @@ func (d *categoryCounts) manyUnique(minCount int64) bool {
 	return once > coltype.MinValues && (4*once > 3*rows || minCount < 2 && 4*once > rows)
 }
 
-// MissingCodes warns of numbers that may mark a missing value. They are still used as numbers: what
-// looks like a code in one unit does not in another, and a model must not depend on units.
-func (f *Fit) MissingCodes() (all []param.Warning) {
-	const most = 10
-	more := 0
-	for i, name := range f.plan.names {
-		l := &f.columns.profiles[i]
-		values, rows := l.SuspectedMissingCodes()
-		// A label with few distinct values is skipped too: its numbers are classes, not codes for missing values.
-		if values == "" || f.columns.modes[i] != profileNumbers || i == f.binding.LabelAt && len(l.Tails[0]) < stats.TailSize {
-			continue
-		}
-		if r := f.reading(name); r != cell.Undecided && !r.IsNumber() {
-			continue
-		}
-		if len(all) == most {
-			more++
-			continue
-		}
-		message := fmt.Sprintf("column %s has %s in %d of %d rows, far from all other values: if that is a code for a missing value, set data.missing=[%s]",
-			name, values, rows, f.rows, values)
-		if i == f.binding.LabelAt || i == f.binding.WeightAt || i == f.binding.ExposureAt || i == f.binding.OffsetAt {
-			message += ", and data.quality.max_bad_rows to leave these rows out"
-		}
-		all = append(all, param.Warning{Code: "missing_value_code", Message: message})
-	}
-	if more > 0 {
-		all[most-1].Message += fmt.Sprintf(" (%d more columns have such values: parley data profile names them)", more)
-	}
-	return all
-}
-
 // AmbiguousNumbers warns of the columns whose decimal mark is a guess. given is the job's data.read.
 func (f *Fit) AmbiguousNumbers(given map[string]cell.Reading) []param.Warning {
 	var names []string
 	for i, name := range f.plan.names {
-		if f.columns.modes[i] == profileNumbers && given[name] == "" && f.columns.profiles[i].MayBeMisread(f.reading(name)) {
+		if f.columns.modes[i] == profileNumbers && given[name] == "" && f.columns.Columns[i].MayBeMisread(f.reading(name)) {
 			names = append(names, name)
 		}
 	}

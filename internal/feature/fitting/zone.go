@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/internal/feature"
+	"parley/internal/feature/profile"
 	"parley/internal/numeric/stats"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/zone"
@@ -29,7 +30,7 @@ type timeRangeStats struct {
 	excluded uint64         // a bit for each of changingZones that some row does not agree with
 }
 
-func (f *timeRangeStats) add(in *batchCounter, column int) {
+func (f *timeRangeStats) add(in *profile.Counter, column int) {
 	batch := timeRangeStats{name: in.Batch.Columns[column].Zone, excluded: f.excluded}
 	if batch.name != "" && zone.Load(batch.name) == nil {
 		batch.name = ""

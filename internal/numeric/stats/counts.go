@@ -5,10 +5,8 @@ import (
 	"cmp"
 	"encoding/binary"
 	"math"
-	"math/bits"
 	"slices"
 
-	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/rows/dictionary"
 )
@@ -152,29 +150,4 @@ func (e *Tails) Code(c *Codec) {
 		e.Merge(&stored)
 	}
 	c.Require(len(e[0]) == len(e[1]))
-}
-
-const registerBits = 14
-
-// HyperLogLog estimates the number of distinct values within about 1% (Flajolet, Fusy, Gandouet and Meunier, 2007).
-type HyperLogLog [1 << registerBits]uint8
-
-// Add counts a value by its hash.
-func (h *HyperLogLog) Add(hash uint64) {
-	register := &h[hash>>(64-registerBits)]
-	*register = max(*register, uint8(1+bits.LeadingZeros64(hash<<registerBits|1<<(registerBits-1))))
-}
-
-// Estimate returns the estimated number of distinct hashes.
-func (h *HyperLogLog) Estimate() int64 {
-	const m = 1 << registerBits
-	sum := 0.0
-	for _, rank := range h {
-		sum += math.Ldexp(1, -int(rank))
-	}
-	estimate := 0.7213 / (1 + 1.079/m) * m * m / sum
-	if empty := bytes.Count(h[:], []byte{0}); estimate < 2.5*m && empty > 0 { // linear counting
-		estimate = m * linalg.Log(m/float64(empty))
-	}
-	return int64(math.Round(estimate))
 }

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"parley/internal/numeric/stats"
-	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
 )
 
@@ -104,6 +103,18 @@ func formatCode(x float64) string {
 	return string(table.AppendNumber(nil, x))
 }
 
+// UsualMissingCodes returns those of the likely missing value codes that need no confirmation, since they are also usual
+// ones such as -999. They ascend.
+func (p *Profile) UsualMissingCodes() (codes []float64) {
+	for _, code := range p.missingCodes() {
+		if usualCode.MatchString(formatCode(code.Value)) {
+			codes = append(codes, code.Value)
+		}
+	}
+	slices.Sort(codes)
+	return codes
+}
+
 // SuspectedMissingCodes returns the likely missing value codes, as a list for data.missing, and how many rows have one.
 func (p *Profile) SuspectedMissingCodes() (values string, rows int64) {
 	codes := p.missingCodes()
@@ -146,21 +157,4 @@ func (p *Profile) whySerial(column string) string {
 	date := func(serial float64) string { return excelEpoch.AddDate(0, 0, int(serial)).Format(time.DateOnly) }
 	return fmt.Sprintf("its numbers may be Excel's serial dates, from %s to %s: if so, export them as dates (%[1]s) to get weekday and month as features",
 		date(least), date(most))
-}
-
-// whyDigitTimes describes numbers that look like dates or months, such as 20210307 or 202103, or returns "". It goes by
-// the least and the greatest ones.
-func (p *Profile) whyDigitTimes(column string) string {
-	var text []byte
-	for _, v := range slices.Concat(p.Tails[0], p.Tails[1]) {
-		text = cell.AppendNumber(text[:0], math.Abs(v.Value))
-		if _, isMonth := cell.ParsePeriod(text); p.Fractions > 0 || !isMonth && !cell.IsDigitDate(text) {
-			return ""
-		}
-	}
-	if len(p.Tails[0]) < stats.TailSize {
-		return ""
-	}
-	return fmt.Sprintf("its numbers, such as %s, look like dates: if they are, set data.read={%s: %s}", text, column,
-		cell.AsTime)
 }

@@ -59,8 +59,6 @@ func TestDecide(t *testing.T) {
 		{"numbers of all sizes", "", cells(200, func(i int) string { return fmt.Sprintf("1e%d", i%20) }, 1), cell.AsNumber, ""},
 		{"a rare number among zeros", "", cells(200, func(int) string { return "0" }, 200, "5000"), cell.AsNumber, ""},
 		{"codes among numbers", "", cells(1000, number, 40, "V57", "E909", "V30", "E8"), cell.AsCategory, "25 of 1000 values are not numbers"},
-		{"dates of digits", "", cells(40, format("2024%02d%02d"), 1), cell.AsNumber,
-			"look like dates: if they are, set data.read={c: time}"},
 		{"names", "", cells(40, func(i int) string { return "abc"[i%3:] }, 1), cell.AsCategory, ""},
 		{"names, one of which is None", "", cells(40, func(i int) string { return []string{"Low", "High", "None"}[i%3] }, 1), cell.AsCategory, ""},
 		{"zip codes", "", cells(40, func(i int) string { return []string{"02138", "10001", "94105"}[i%3] }, 1), cell.AsCategory, "with leading zeros are treated as codes"},

@@ -95,14 +95,10 @@ func (p *Profile) why(column string, kind, r cell.Reading, names CategoryStats) 
 	case r == cell.AsNumber && values > p.Numbers:
 		n := values - p.Numbers
 		return fmt.Sprintf("nearly all values are numbers, but %d %s not: if it is categorical, set %s", n, inflect(n, "is", "are"), set(cell.AsCategory))
-	case r == cell.AsNumber && names.RowNumbers && values >= MinValues:
-		return fmt.Sprintf("it is a row number, which does not generalize: exclude it with {ignore: %s}", column)
 	case r == cell.AsNumber:
-		return cmp.Or(p.WhyOutliers(column), p.WhyCode(), p.whySerial(column), p.whyDigitTimes(column))
+		return cmp.Or(p.WhyOutliers(column), p.WhyCode(), p.whySerial(column))
 	case values == 0:
 		return ""
-	case p.LikelyMeasure(names) != cell.Undecided:
-		return fmt.Sprintf("its values are numbers with a unit, as in %s: to read them as numbers, set %s", p.LikelyMeasure(names).Example(), set(cell.AsNumber))
 	case values >= MinValues && 10*names.Distinct > 9*values && !IsText(names, values):
 		return fmt.Sprintf("nearly all values are unique, which does not generalize: exclude it with {ignore: %s}", column)
 	case (kind == cell.AsCategory || kind == cell.OfLevels) && p.Numbers == values:

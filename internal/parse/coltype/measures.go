@@ -22,12 +22,13 @@ type unitCounts struct {
 	ambiguousPoint, ambiguousComma int64
 }
 
-// AddMeasure counts n cells with the same text by their unit, if they are measures. It changes no other count.
-func (p *Profile) AddMeasure(text []byte, n int64) {
+// AddMeasure counts n cells with the same text by their unit, and reports whether they are measures. It changes no other
+// count.
+func (p *Profile) AddMeasure(text []byte, n int64) bool {
 	text, isLimit := cell.CutLimitSign(text)
 	number, unit := cell.SplitMeasure(text)
 	if number == nil || !p.has(compat.Measures) || isLimit && !p.has(compat.Limits) {
-		return
+		return false
 	}
 	x, s, point := cell.ParseAmount(number, false, false)
 	y, t, comma := cell.ParseAmount(number, true, false)
@@ -49,6 +50,7 @@ func (p *Profile) AddMeasure(text []byte, n int64) {
 	if isLimit && (point || comma) {
 		p.measureLimits += n
 	}
+	return point || comma
 }
 
 func (p *Profile) addUnit(unit string, c unitCounts) {
@@ -81,7 +83,7 @@ func (p *Profile) codeMeasures(c *stats.Codec) {
 // all values are bare numbers or have that unit, and more than a few strays have it. given is the reading that the job
 // sets, which may fix the decimal separator.
 func (p *Profile) Measure(given cell.Reading) cell.Reading {
-	values, bare := p.Values(), p.Numbers+min(max(p.Point, p.Comma), p.Units[cell.NoUnit])
+	values, bare := p.Values(), p.bareNumbers()
 	if len(p.measures) == 0 || nearly(bare, values) {
 		return cell.Undecided
 	}
@@ -117,15 +119,28 @@ func (p *Profile) notationOf(c unitCounts) cell.Reading {
 var notUnit = regexp.MustCompile(`^([A-Za-fh-kn-z]|(?i:st|nd|rd|th|[ap]\.?m\.?)|\p{Lu}\p{Ll}{3,}\.?)$`)
 
 // LikelyMeasure is Measure for a column that the job does not declare numeric, and that Decide finds categorical. It
-// asks for more: a single unit in most cells, which is not typical of codes, and many distinct values. A few values,
-// such as 36 months and 60 months, predict at least as well as categories.
+// asks for more: a single unit, which is not typical of codes, and many distinct values. A few values, such as 36 months
+// and 60 months, predict at least as well as categories. All other cells must be numbers or markers, so that no row is
+// lost.
 func (p *Profile) LikelyMeasure(names CategoryStats) cell.Reading {
-	if len(p.measures) != 1 || names.Distinct < MinValues || names.IDName || names.CodeName || p.Padded > 0 || p.Numbers > p.Others {
+	few := 0 < names.Distinct && names.Distinct < MinValues // it is unknown where categories are hashed
+	if len(p.measures) != 1 || few || names.IDName || names.CodeName || p.Padded > 0 || p.Numbers > p.Others {
 		return cell.Undecided
 	}
 	r := p.Measure(cell.Undecided)
-	if _, unit := r.CutUnit(); notUnit.MatchString(unit) {
+	if _, unit := r.CutUnit(); unit == "" || notUnit.MatchString(unit) || p.strayMeasures(unit) > names.MarkerRows {
 		return cell.Undecided
 	}
 	return r
+}
+
+// strayMeasures returns the number of values that are neither bare numbers nor measures in a unit.
+func (p *Profile) strayMeasures(unit string) int64 {
+	c := p.measures[unit]
+	return p.Values() - p.bareNumbers() - max(c.point, c.comma)
+}
+
+// bareNumbers returns the number of plain and formatted numbers without a unit.
+func (p *Profile) bareNumbers() int64 {
+	return p.Numbers + min(max(p.Point, p.Comma), p.Units[cell.NoUnit])
 }

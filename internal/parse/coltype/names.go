@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 )
 
 // entityNames are column names under which a number can only be an id.
@@ -81,4 +82,57 @@ var durationName = regexp.MustCompile(`\b(duration|dauer|length|elapsed|pace|lap
 // IsDurationName reports whether a column is named so that a cell such as 12:30 is a duration, and not a time of day.
 func IsDurationName(name string) bool {
 	return durationName.MatchString(strings.ToLower(wordBreaks.ReplaceAllString(name, "$1 $2")))
+}
+
+// NameWords cuts a name such as ClaimNb or claim_count into words in lower case.
+func NameWords(name string) []string {
+	var b strings.Builder
+	last := ' '
+	for _, r := range name {
+		if unicode.IsUpper(r) && unicode.IsLower(last) {
+			b.WriteByte(' ')
+		}
+		b.WriteRune(unicode.ToLower(r))
+		last = r
+	}
+	return strings.FieldsFunc(b.String(), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
+}
+
+// HasWord reports whether a name has one of some words.
+func HasWord(name string, words []string) bool {
+	return slices.ContainsFunc(NameWords(name), func(w string) bool { return slices.Contains(words, w) })
+}
+
+// PlainName returns a name in lower case, without punctuation.
+func PlainName(name string) string { return strings.Join(NameWords(name), "") }
+
+var (
+	// rowName matches the PlainName under which pandas, R, polars and databases write row numbers.
+	rowName = regexp.MustCompile(`^(unnamed0\d*|indexlevel\d+|row(names?|number|num|nr|no|id|index|idx))$`)
+	// possibleRowName matches names that quantities have too, such as the x of a point.
+	possibleRowName = regexp.MustCompile(`^(index|idx|level_?0|row|X|X1|\.\.\.1|_c0|column0|#)$`)
+	// periodName matches numbers that count time, which can have one row each too.
+	periodName = regexp.MustCompile(
+		`^(t|time|timestep|step|period|year|yr|quarter|month|week|day|hour)s?(no|nr|num|number|index|idx)?$`)
+	timeName = regexp.MustCompile(`(?i)time|date|stamp|epoch|^ts$|_ts$|_at$`)
+	// calendarWords are words in the names of columns of dates or months, beside those of timeName.
+	calendarWords = strings.Fields("day dt ds dob ymd yyyymmdd month yearmonth ym yyyymm period datum monat " +
+		"fecha mes mois")
+	// serialWords end the names of identifiers, such as InvoiceNo.
+	serialWords = strings.Fields("no nr code invoice")
+)
+
+func isRowName(name string) bool    { return rowName.MatchString(PlainName(name)) }
+func mayBeRowName(name string) bool { return possibleRowName.MatchString(name) }
+func isPeriodName(name string) bool { return periodName.MatchString(PlainName(name)) }
+
+// IsTimeName reports whether a column's name suggests that its numbers are Unix times.
+func IsTimeName(name string) bool { return timeName.MatchString(name) }
+
+func isCalendarName(name string) bool { return IsTimeName(name) || HasWord(name, calendarWords) }
+
+// IsSerialName reports whether a name ends like that of a serial number.
+func IsSerialName(name string) bool {
+	words := NameWords(name)
+	return len(words) > 0 && slices.Contains(serialWords, words[len(words)-1])
 }

@@ -1,8 +1,8 @@
 // Package coltype infers the type and notation of a column from its cells and its name.
 //
-// A [Profile] counts what the cells look like. Its Decide method returns a [cell.Reading], and a [Decision] explains
-// that to the user. Training (package feature) and parley data profile (package survey) both use it, so they agree.
-// A Profile is not safe for concurrent use.
+// A [Profile] counts what the cells look like. A [Column] adds the name and the distinct values, and its method Infer
+// returns the [Type]. A [Decision] explains that to the user. Package profile fills the Profiles of a table, for jobs
+// and drafts alike. A Profile is not safe for concurrent use.
 package coltype
 
 import (
@@ -19,8 +19,7 @@ import (
 )
 
 // Profile counts what the cells of a column look like, for type inference. Profiles of different
-// rows merge in any order, and Decide returns the column's type. Training and parley data profile both
-// use it, so that they infer the same types.
+// rows merge in any order.
 type Profile struct {
 	Missing int64                             // empty cells, which the caller counts
 	Spelled [len(cell.MissingSpellings)]int64 // cells such as NA, by spelling
@@ -33,6 +32,7 @@ type Profile struct {
 	Unambiguous   int64 // all other numbers with a mark or an exponent
 	Magnitudes    stats.MagnitudeHistogram
 	Tails         stats.Tails
+	integers      integerCounts // empty without Integers
 
 	Others               int64                    // all remaining cells, which the next fields describe
 	Large                int64                    // numbers beyond the range of float32
@@ -53,8 +53,10 @@ type Profile struct {
 
 	// Commas says that the file is comma-separated. Such files rarely have decimal commas, so 1,234 means 1234.
 	Commas bool
-	Locale Locale           // of the file
-	Rules  compat.DataRules // 0 stands for the current ones
+	// Integers asks whether the integers are row numbers, ids or dates. See ExaminesIntegers.
+	Integers bool
+	Locale   Locale           // of the file
+	Rules    compat.DataRules // 0 stands for the current ones
 }
 
 // has reports whether the rules of p have a behavior.
@@ -103,6 +105,7 @@ func (p *Profile) AddNumber(text []byte, x float64, n int64) {
 	p.Numbers += n
 	p.Magnitudes.Add(x, n)
 	p.Tails.Add(x, n)
+	p.addInteger(x, n)
 	if text != nil {
 		p.AddNotation(text, x, n)
 	}
@@ -115,6 +118,7 @@ func (p *Profile) AddNumbers(values []stats.ValueCount, typed bool) {
 		if p.Tails.Between(v.Value) {
 			p.Numbers += v.Rows
 			p.Magnitudes.Add(v.Value, v.Rows)
+			p.addInteger(v.Value, v.Rows)
 		} else {
 			p.AddNumber(nil, v.Value, v.Rows)
 		}
@@ -138,12 +142,21 @@ func (p *Profile) AddDense(d *stats.Dense) {
 		for _, x := range rest[n:end] {
 			if x != math.Trunc(x) {
 				p.addFraction(x, 1)
+			} else if p.Integers {
+				p.integers.add(x, 1)
 			}
 		}
 		rest = rest[end:]
 	}
 	p.Fractions += long
 	p.Unambiguous += long
+}
+
+// addInteger counts n cells with the number x, if that is an integer and those are examined.
+func (p *Profile) addInteger(x float64, n int64) {
+	if p.Integers && x == math.Trunc(x) {
+		p.integers.add(x, n)
+	}
 }
 
 // AddNotation counts how n cells write the number x.
@@ -296,6 +309,7 @@ func (p *Profile) Merge(m *Profile) {
 	}
 	p.Magnitudes.Merge(&m.Magnitudes)
 	p.Tails.Merge(&m.Tails)
+	p.integers.merge(&m.integers)
 	for unit, c := range m.measures {
 		p.addUnit(unit, c)
 	}
@@ -327,6 +341,9 @@ func (p *Profile) Code(c *stats.Codec) {
 	c.Counts(p.counts()...)
 	p.Magnitudes.Code(c)
 	p.Tails.Code(c)
+	if p.Integers {
+		p.integers.code(c)
+	}
 	if p.has(compat.Measures) {
 		p.codeMeasures(c)
 	}

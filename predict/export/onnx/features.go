@@ -147,10 +147,10 @@ func (g *featureGraph) required(x string) string {
 	return x
 }
 
-// number returns a numeric input, with NaN for the codes of data.missing.
+// number returns a numeric input, with NaN for the codes of data.missing and those of its column.
 func (g *featureGraph) number(column string) string {
 	x := column
-	for _, code := range cell.MissingNumbers(g.rules.Markers) {
+	for _, code := range slices.Concat(cell.MissingNumbers(g.rules.Markers), g.rules.ColumnCodes[column]) {
 		x = g.op("Where", g.op("Equal", x, code), math.NaN(), x)
 	}
 	return x

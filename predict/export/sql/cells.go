@@ -32,18 +32,21 @@ func (q *query) isZoned(column string) term {
 	return q.let(sqlf(q.typeName+" = %s", q.source(column), q.zonedType))
 }
 
-// text returns a column as text, NULL where it is missing or data.missing says so.
+// text returns a column as text, NULL where it is missing, or has a marker or a code for that.
 func (q *query) text(column string) term {
 	text := q.let(sqlf("CAST(%s AS TEXT)", q.source(column)))
-	if len(q.rules.Markers) == 0 {
+	var marked []term
+	if len(q.rules.Markers) > 0 {
+		marked = append(marked, q.oneOf(text, q.rules.Markers))
+	}
+	if codes := buffer.Map(slices.Concat(q.rules.Codes, q.rules.ColumnCodes[column]), number); len(codes) > 0 {
+		marked = append(marked,
+			sqlf("%s IN (%s) AND NOT %s", q.readNumber(column, text), list(", ", codes), q.matches(text, `^0[0-9]+$`)))
+	}
+	if marked == nil {
 		return text
 	}
-	marked := q.oneOf(text, q.rules.Markers)
-	if len(q.rules.Codes) > 0 {
-		codes := buffer.Map(q.rules.Codes, number)
-		marked = sqlf("%s OR %s IN (%s) AND NOT %s", marked, q.readNumber(column, text), list(", ", codes), q.matches(text, `^0[0-9]+$`))
-	}
-	return q.let(sqlf("CASE WHEN %s THEN NULL ELSE %s END", marked, text))
+	return q.let(sqlf("CASE WHEN %s THEN NULL ELSE %s END", list(" OR ", marked), text))
 }
 
 // cell returns the text of a column of numbers or times, NULL also where it spells a missing value.

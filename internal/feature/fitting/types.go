@@ -1,0 +1,152 @@
+package fitting
+
+import (
+	"slices"
+
+	"parley/internal/feature"
+	"parley/internal/feature/profile"
+	"parley/internal/param"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
+	"parley/internal/plan"
+)
+
+// This file has package profile decide about the inferred columns whose type the job leaves open, as it does for a
+// draft. It decides from all rows, including the held-out ones. Jobs of releases up to 0.7.0 get their types from
+// frozen.go instead.
+
+// openTypes are the decisions of a first pass.
+type openTypes struct {
+	byName   map[string]coltype.Type // with the reading cell.AsIgnored for a column that is no feature
+	findings plan.Findings
+}
+
+// isOpen reports whether the rows of this pass decide the type of a column.
+func (p *Plan) isOpen(name string) bool {
+	return !p.config.Rules.IsFrozen() && p.auto.Has(name) &&
+		(p.config.Read[name] == cell.Undecided || slices.Contains(p.spec.LikelyTimes, name))
+}
+
+// examinesIntegers returns coltype.Profile.Integers of each column.
+func (p *Plan) examinesIntegers() []bool {
+	all := make([]bool, len(p.names))
+	for i, name := range p.names {
+		all[i] = p.isOpen(name) && !p.isElement(name) && coltype.ExaminesIntegers(name, p.want[i])
+	}
+	return all
+}
+
+// newSample returns an empty sample if some decision may need one, and otherwise nil.
+func (p *Plan) newSample() *profile.Sample {
+	if !slices.ContainsFunc(p.config.Auto, p.isOpen) {
+		return nil
+	}
+	size := profile.SampleRows(profile.TestedRows, len(p.names))
+	return &profile.Sample{Selector: profile.NewSelector(size, p.spec.Rows), CellBytes: profile.KeptBytes}
+}
+
+// open returns the decisions about the open columns.
+func (f *Fit) open() *openTypes {
+	all := f.AllRows()
+	if all.types == nil {
+		all.types = all.decide()
+	}
+	return all.types
+}
+
+// Findings returns what the first pass has found beside the types of the columns.
+func (f *Fit) Findings() *plan.Findings {
+	if found := f.plan.spec.Findings; found != nil {
+		return found
+	}
+	return &f.open().findings
+}
+
+func (f *Fit) decide() *openTypes {
+	o := &openTypes{byName: map[string]coltype.Type{}}
+	if f.columns.Sample != nil {
+		typed := f.typed()
+		typed.FindQuantities()
+		unused := f.unused(typed)
+		for _, c := range typed.Columns {
+			if why := unused[c.Name]; why != "" {
+				o.findings.Reasons = with(o.findings.Reasons, c.Name, why+": "+coltype.UseAdvice(c.Name, c.Reading))
+				c.Type = coltype.Type{Reading: cell.AsIgnored}
+			} else if c.IsMeasured && !c.Marked {
+				o.findings.Reasons = with(o.findings.Reasons, c.Name, profile.WhyMeasured)
+			}
+			if c.Doubt != "" {
+				o.findings.Doubts = append(o.findings.Doubts, c.Doubt)
+			}
+			if c.IsOpen {
+				o.byName[c.Name] = c.Type
+			}
+		}
+	}
+	f.types = o // the codes depend on the types
+	o.findings.MissingCodes = f.missingCodes()
+	return o
+}
+
+// typed returns the columns with the types that their profiles give.
+func (f *Fit) typed() *profile.Typed {
+	p := f.plan
+	f.features.eachAuto(func(i int) { f.features.auto[i].categoryStats() }) // fills their caches in parallel
+	t := &profile.Typed{Sample: f.columns.Sample, Rows: p.spec.Rows, Label: f.binding.LabelAt}
+	for i, name := range p.names {
+		c := profile.TypedColumn{IsInput: p.auto.Has(name), IsOpen: p.isOpen(name)}
+		c.IsKey = slices.Contains(p.spec.PartitionKeys, name)
+		c.Column = coltype.Column{Profile: &f.columns.Columns[i], Name: name, Position: p.want[i],
+			Kind: p.spec.Kinds[name], IsLabel: i == t.Label}
+		c.Reading = p.config.Read[name]
+		if c.IsOpen {
+			a := &f.features.auto[p.auto.Of(name)]
+			c.Texts = f.textsOf(i, a)
+			c.IsQuantity = p.isElement(name)
+			c.IsTerm = p.spec.Decomposition.mayCountTerm(c.Profile)
+		}
+		if c.IsOpen || c.IsLabel && c.Reading == cell.Undecided && c.Values() > 0 {
+			c.Type = c.Infer()
+		}
+		t.Columns = append(t.Columns, c)
+	}
+	return t
+}
+
+// isElement reports whether a column is an element of a vector.
+func (p *Plan) isElement(name string) bool { return p.config.WholeVector(name) != "" }
+
+// textsOf returns coltype.Column.Texts of an open column. Its dictionary also has a category for the empty cells.
+func (f *Fit) textsOf(column int, a *inferredColumnStats) coltype.CategoryStats {
+	n := a.categoryStats()
+	if empty := f.columns.Columns[column].Missing; empty > 0 && n.Distinct > 0 {
+		n.Distinct--
+		n.Recurring -= int64(bit(empty > 1))
+		n.Words -= empty
+		n.Bytes -= empty * int64(len(feature.MissingCategory))
+	}
+	if f.plan.spec.Counted { // these two are weighted by the counts, and the profile is not
+		n.Bytes, n.Words = 0, 0
+	}
+	return n
+}
+
+// unused is profile.Typed.Unused with the exceptions that the job's other settings make.
+func (f *Fit) unused(t *profile.Typed) map[string]string {
+	spec, unused := &f.plan.spec, t.Unused()
+	isLeft := len(f.plan.config.Features) > 0 || spec.Text != nil
+	for _, c := range t.Columns {
+		// The later rows of a stream may repeat an id or have other categories, and data.min_count=1 asks for all ids.
+		if !c.IsKey && c.Reading == cell.AsCategory && (spec.Stream || spec.MinCount == 1 && c.Content == coltype.IDs) {
+			delete(unused, c.Name)
+		}
+		isLeft = isLeft || c.IsInput && c.Reading != cell.AsIgnored && unused[c.Name] == ""
+	}
+	if !isLeft {
+		return nil
+	}
+	return unused
+}
+
+// Doubts warns of the columns whose looks the label contradicts.
+func (f *Fit) Doubts() []param.Warning { return profile.DoubtWarnings(f.Findings().Doubts) }
