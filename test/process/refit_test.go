@@ -52,7 +52,8 @@ func TestRefit(t *testing.T) {
 	} {
 		t.Run(c.model, func(t *testing.T) {
 			p, train := shopTable(t)
-			refit, first := train("refit", c.data, c.model, "data.refit=true"), train("first", c.data, c.model)
+			refit := train("refit", c.data, c.model, "data.refit=true")
+			first := train("first", c.data, c.model, "data.refit=false")
 			overrides := []string{"data.refit=true", "data.holdout=null", "data.fold=null"}
 			if kept := refit.Refit.Settings; kept != nil {
 				overrides = append(overrides, strings.Fields(kept.String())...)

@@ -21,6 +21,7 @@ type encoder struct {
 	edges    []*edgeIndex // indexed by feature; nil for categorical features
 	absent   []uint32     // for each feature, the cell (see target) of a row that has no entry for it
 	complete []int        // the features with binning.Complete
+	timeline *timeline    // that of the setup
 
 	findUsual sync.Once
 	usual     []uint8 // see sparseRows
@@ -47,7 +48,7 @@ const missingCell, valueCell = math.MaxUint32, math.MaxUint32 - 1
 func newEncoder(s *setup, columns int64) *encoder {
 	features := s.Features[:s.firstStatistic()]
 	e := &encoder{layout: s.layout(), targets: slices.Repeat([]target{{feature: -1}}, int(columns)),
-		edges: make([]*edgeIndex, len(features)), absent: make([]uint32, len(features))}
+		edges: make([]*edgeIndex, len(features)), absent: make([]uint32, len(features)), timeline: s.Timeline}
 	e.arrange(s.chooseBundles(e.layout))
 	isTallied := func(feature int) bool { return s.Statistics != nil && slices.Contains(s.Statistics.Features, feature) }
 	waits := func(d digit) bool { return d.feature >= len(features) || isTallied(d.feature) }
@@ -145,6 +146,9 @@ func (e *encoder) encode(k *block, rows sourceRows, kept []int, memory []uint32)
 	}
 	for i := 0; k.validation && i < len(e.complete); i++ {
 		k.markMissing(e.complete[i], cells[e.complete[i]*stride:][:n])
+	}
+	if t := e.timeline; t != nil && !k.validation {
+		t.storeFolds(k.folds[k.rows:], cells[t.Feature*stride:][:n])
 	}
 	for i, f := range e.tallied {
 		k.pending.categories[i].store(k.rows, cells[f.feature*stride:][:n])

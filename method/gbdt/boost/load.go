@@ -246,6 +246,8 @@ func (l *loader) addRows(k *block, rows *batch.CSR, kept []int) {
 		weight := batch.Weight(rows.Weights, row)
 		if !k.validation {
 			weight /= l.setup.WeightUnit
+		}
+		if !k.validation && l.setup.Timeline == nil { // the encoder stores the folds of a timeline
 			k.folds[k.rows+i] = l.foldOf(rows, row)
 		}
 		if k.weights != nil {
@@ -285,9 +287,6 @@ func (l *loader) addMargins(k *block, rows *batch.CSR, kept []int) (margins []fl
 // foldOf returns the validation fold of a training row, counted from 1. To shrink fold 1 to setup.FoldShare of its
 // size, a hash of the row number or of the group spreads the rest of its rows over the other folds.
 func (l *loader) foldOf(rows *batch.CSR, i int) uint8 {
-	if t := l.setup.Timeline; t != nil {
-		return t.fold(rows, i)
-	}
 	fold, hash := l.host.Plan().Part(rows, i), linalg.Mix(uint64(rows.FirstRow)+uint64(i))
 	if rows.Groups != nil {
 		hash = linalg.Mix(rows.Groups[i])

@@ -72,3 +72,18 @@ func TestPendingRowsKeepLargeCategories(t *testing.T) {
 		}
 	}
 }
+
+func TestCodedBlocksGiveTheFoldsOfATimeline(t *testing.T) {
+	defer func(rows int64) { codedRows = rows }(codedRows)
+	codedRows = 0
+	p := newProblem(t, recipe{loss: "mse", features: "an", rows: 1100, keys: "model.leaves=4"})
+	p.reshape(t, func(s *setup) {
+		s.Timeline = newTimeline(p.all, p.transform.Layout().Spans(), 1) // some rows lack that number
+		s.Trees, s.Folds, s.Level = 5, s.Folds[:2], quadraticLevel
+	})
+	want, got := p.newCluster(t).train(t).booster, newCluster(t, p.plan, codedProblem{p, p.draw()}).train(t).booster
+	if scores := got.stopper.scores; !slices.Equal(scores, want.stopper.scores) || scores[0] == 0 ||
+		!slices.Equal(got.level.scores, want.level.scores) {
+		t.Errorf("the validation scores are %v, want %v", scores, want.stopper.scores)
+	}
+}

@@ -17,9 +17,8 @@ import (
 // timeline divides the training rows into folds by the feature that dates them. As under data.split.time, fold 1 has
 // the latest rows and the last fold the earliest, with those that have no time.
 type timeline struct {
-	Column string
-	// First is the input column with the time. Any other one before End marks a missing time.
-	First, End uint32
+	Column  string
+	Feature int // indexes setup.Features
 	// Cuts has the earliest time of each fold but the last, and so descends.
 	Cuts []float32
 }
@@ -42,27 +41,27 @@ func findTimeline(sample *choice.Sample, spans []feature.Span) (_ *timeline, err
 		later := timesOf(test, span)
 		return len(later) > 0 && coltype.AreLater(later.quantile, timesOf(sample.Rows, span).quantile)
 	}
-	for _, span := range spans {
+	for i, span := range spans {
 		if span.Numeric && span.Time && datesRows(sample.Rows, span) {
 			if test != nil && !isLater(span) {
 				return nil, nil
 			}
-			return newTimeline(sample.Rows, span), nil
+			return newTimeline(sample.Rows, spans, i), nil
 		}
 	}
 	// A plain number counts as a time only if the test rows continue it, and the rows drift with it.
 	if test == nil || sample.Expanded {
 		return nil, nil
 	}
-	later := slices.DeleteFunc(slices.Clone(spans), func(s feature.Span) bool { return !s.Numeric || !isLater(s) })
-	if len(later) == 0 {
-		return nil, nil
+	if !slices.ContainsFunc(spans, func(s feature.Span) bool { return s.Numeric && isLater(s) }) {
+		return nil, nil // that is faster to find than a drift
 	}
 	drifting := selfcheck.DriftingColumn(j, sample.Sample, spans, sample.Train.Rows)
-	if i := slices.IndexFunc(later, func(s feature.Span) bool { return s.Column == drifting }); i >= 0 {
-		return newTimeline(sample.Rows, later[i]), nil
+	i := slices.IndexFunc(spans, func(s feature.Span) bool { return s.Numeric && s.Column == drifting })
+	if i < 0 || !isLater(spans[i]) {
+		return nil, nil
 	}
-	return nil, nil
+	return newTimeline(sample.Rows, spans, i), nil
 }
 
 // datesRows reports whether a feature of datetimes could be the timestamp of some rows.
@@ -80,8 +79,8 @@ func datesRows(rows *batch.CSR, span feature.Span) bool {
 
 // newTimeline cuts a sample into folds of about equal sizes, which keep equal times together. It returns nil if the
 // sample has only one time.
-func newTimeline(rows *batch.CSR, span feature.Span) *timeline {
-	t, times := &timeline{Column: span.Column, First: span.First, End: span.End}, timesOf(rows, span)
+func newTimeline(rows *batch.CSR, spans []feature.Span, i int) *timeline {
+	t, times := &timeline{Column: spans[i].Column, Feature: i}, timesOf(rows, spans[i])
 	for part := param.Parts - 1; part > 0 && len(times) > 0; part-- {
 		if cut := times[len(times)*part/param.Parts]; cut > times[0] {
 			t.Cuts = append(t.Cuts, cut)
@@ -93,14 +92,16 @@ func newTimeline(rows *batch.CSR, span feature.Span) *timeline {
 	return t
 }
 
-// fold returns the fold of row i, counted from 1.
-func (t *timeline) fold(rows *batch.CSR, i int) uint8 {
-	time, ok := numberAt(rows, i, t.First, t.End)
-	fold := 0
-	for fold < len(t.Cuts) && (!ok || time < t.Cuts[fold]) {
-		fold++
+// storeFolds sets the folds of some rows from the encoder's cells of the feature. Only these exist both for sparse rows
+// and for coded blocks.
+func (t *timeline) storeFolds(dst []uint8, cells []uint32) {
+	for i, cell := range cells {
+		fold := 0
+		for fold < len(t.Cuts) && (cell == missingCell || cell < sortKey(t.Cuts[fold])) {
+			fold++
+		}
+		dst[i] = uint8(1 + fold)
 	}
-	return uint8(1 + fold)
 }
 
 // numberAt returns the number that row i has in the feature with the input columns from first to end, unless it is

@@ -28,13 +28,13 @@ full:
     command: recommend
     short: true
     job:
-      data: {<<: *events, weight: plays}
+      data: {<<: *events, weight: plays, refit: false}
       model: {kind: als, rank: 6, l2: 8, alpha: 1, passes: 12}
       run: {workers: 3, ranges: 2}
   als-defaults:
     command: recommend
     job:
-      data: {<<: *events, weight: plays, split: {time: day}}
+      data: {<<: *events, weight: plays, split: {time: day}, refit: false}
       model: als
   logistic:
     link: logit
