@@ -119,7 +119,7 @@ func (o *profileOptions) profile(ctx context.Context, in *access.Input) (*survey
 	}
 	remote := storage.Remote()
 	defer remote.Close()
-	var profiler survey.Profiler
+	profiler := survey.Profiler{ShowsHash: o.json || o.page != ""}
 	if o.job {
 		report, stop := newProgress(os.Stderr).Drafting("sampling", runner.FirstDraftLine)
 		defer stop()

@@ -89,6 +89,8 @@ const shownPlaces = 5
 type Profiler struct {
 	Label  string // the label column, as for SetLabel
 	Trials bool   // keep the sample that Draft.Variants needs
+	// ShowsHash asks for the SHA256 that a job on all columns reports. Otherwise it is one that is faster to compute.
+	ShowsHash bool
 	// Limit is the size beyond which only an excerpt is read, for a draft. With the zero value all rows are read.
 	Limit excerpt.Limit
 	// Given has the settings that will be passed to Survey.DraftFor. It is nil for Survey.Draft.
@@ -138,7 +140,7 @@ func (p Profiler) Profile(ctx context.Context, source datashard.Source, options 
 	}
 	p.Progress("reading all rows", 0)
 	d, err := open(source, func(s datashard.Source) (*datashard.Scanner, error) {
-		s.LocalHash = p.Given != nil // a draft does not show the hash
+		s.LocalHash = !p.ShowsHash
 		return datashard.Open(ctx, s, options)
 	})
 	if err != nil {

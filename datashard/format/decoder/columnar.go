@@ -99,7 +99,7 @@ func (d *Decoder) openTable(ctx context.Context, c columnar.Source, id plan.Spli
 	want := chosen.want
 	t := rowindex.TableLayout{Header: s.Header, Want: want, Rows: d.rowsPerBlock(c, size, len(want)),
 		Numbers: rowhash.AsShortestText}
-	if d.LocalHash || d.Policy.Spec.Rules.Has(compat.BinaryNumbers) {
+	if d.LocalHash || d.Policy.ShowTypes || d.Policy.Spec.Rules.Has(compat.BinaryNumbers) {
 		t.Numbers = rowhash.LongAsBits
 		if d.LocalHash || slices.ContainsFunc(want, func(i int) bool { return chosen.schema.Fields[i].Vector }) {
 			t.Numbers = rowhash.AllAsBits

@@ -39,6 +39,7 @@ type Values struct {
 	text             []byte
 	numbers, markers int                // how many entries have numbers, and how many markers have exceeded Most
 	uncounted        *stats.HyperLogLog // the values that did not fit; nil if all did
+	filter           *hashFilter        // nil until a number did not fit
 	lastInsert       int64              // the position of the row with the last entry
 }
 
@@ -103,7 +104,12 @@ func (v *Values) addColumn(in *Counter, column int, first int64) {
 }
 
 func (v *Values) addNumber(x float64, rows int64, at uint32) {
-	e := entry{hash: hashNumber(x), rows: rows, at: at, runs: 1, form: typedNumber, size: 8}
+	hash := hashNumber(x)
+	if v.lacks(hash) {
+		v.uncounted.Add(hash)
+		return
+	}
+	e := entry{hash: hash, rows: rows, at: at, runs: 1, form: typedNumber, size: 8}
 	if v.count(&e) == nil && v.admits(&e, nil) {
 		var raw [8]byte
 		binary.LittleEndian.PutUint64(raw[:], math.Float64bits(x+0))
@@ -130,7 +136,13 @@ func (v *Values) addText(text []byte, f form, rows int64, at uint32) {
 	if rows == 0 {
 		return
 	}
-	fresh := entry{hash: HashText(text), rows: rows, at: at, runs: 1, form: f}
+	hash := HashText(text)
+	if size := int64(len(text)); f == numberText && v.lacks(hash) {
+		v.uncounted.Add(hash)
+		v.Lengths.add(Lengths{rows, rows * size, rows, rows * size, size})
+		return
+	}
+	fresh := entry{hash: hash, rows: rows, at: at, runs: 1, form: f}
 	e := v.count(&fresh)
 	if e == nil {
 		e = &fresh
@@ -202,7 +214,30 @@ func (v *Values) admits(e *entry, text []byte) bool {
 		v.uncounted = new(stats.HyperLogLog)
 	}
 	v.uncounted.Add(e.hash)
+	if e.form != otherText && v.filter == nil {
+		v.filter = new(hashFilter)
+		for i := range v.entries {
+			word, mask := v.filter.bit(v.entries[i].hash)
+			*word |= mask
+		}
+	}
 	return false
+}
+
+// hashFilter has a bit for each counted number. Most numbers of a measurement miss it, and so need no search.
+type hashFilter [1 << 10]uint64
+
+func (f *hashFilter) bit(hash uint64) (word *uint64, mask uint64) {
+	return &f[hash>>6%uint64(len(f))], 1 << (hash % 64)
+}
+
+// lacks reports whether a number is certainly not counted, and has no room.
+func (v *Values) lacks(hash uint64) bool {
+	if v.filter == nil {
+		return false
+	}
+	word, mask := v.filter.bit(hash)
+	return *word&mask == 0
 }
 
 func (v *Values) insert(e entry, text []byte) {
