@@ -43,8 +43,8 @@ func (m *Moments) AddColumn(in *Counter, column int) {
 	counts := in.Count(column)
 	m.Missing += counts.Absent
 	m.Unreadable += counts.Wrong
+	m.AddAll(counts.Values, true)
 	for _, v := range counts.Values {
-		m.Add(v.Value, v.Rows, true)
 		m.see(v.Value, v.Rows)
 	}
 }

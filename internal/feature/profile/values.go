@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"math"
+	"slices"
 	"unicode/utf8"
 
 	"parley/internal/feature"
@@ -39,6 +40,9 @@ type Values struct {
 	text             []byte
 	numbers, markers int                // how many entries have numbers, and how many markers have exceeded Most
 	uncounted        *stats.HyperLogLog // the values that did not fit; nil if all did
+	recurs           bool               // some entry has several rows
+	hashes           []uint64           // scratch for the cells of a batch
+	prefetched       uint64             // keeps the compiler from removing the reads of prefetch
 	filter           *hashFilter        // nil until a number did not fit
 	lastInsert       int64              // the position of the row with the last entry
 }
@@ -92,13 +96,30 @@ func (v *Values) addColumn(in *Counter, column int, first int64) {
 			v.addNumber(n.Value, n.Rows, at)
 		}
 		for _, row := range cells.Numbers(column).Unusual { // these are not finite
-			v.addText(cells.Cell(column, int(row)), otherText, rows.Of(int(row)), at)
+			if text, n := cells.Cell(column, int(row)), rows.Of(int(row)); n > 0 {
+				v.addText(text, HashText(text), otherText, n, at)
+			}
 		}
 	default:
-		for row, state := range cells.Numbers(column).States {
-			if !cells.Bad[row] && !c.IsMissing(row) {
-				v.addText(c.Cell(row), numberText*form(bit(state == feature.CellPresent)), rows.Of(row), at)
-			}
+		v.addTexts(cells, column, rows, at)
+	}
+}
+
+func (v *Values) addTexts(cells *feature.Parser, column int, rows feature.RowCounts, at uint32) {
+	c, states := cells.Column(column), cells.Numbers(column).States
+	counts := func(row int) bool { return !cells.Bad[row] && !c.IsMissing(row) && rows.Of(row) > 0 }
+	v.hashes = v.hashes[:0]
+	for row := range states {
+		if counts(row) {
+			v.hashes = append(v.hashes, HashText(c.Cell(row)))
+		}
+	}
+	v.prefetch()
+	hashes := v.hashes
+	for row, state := range states {
+		if counts(row) {
+			v.addText(c.Cell(row), hashes[0], numberText*form(bit(state == feature.CellPresent)), rows.Of(row), at)
+			hashes = hashes[1:]
 		}
 	}
 }
@@ -132,11 +153,7 @@ func (v *Values) addTimes(cells *feature.Parser, column int, at uint32) {
 	}
 }
 
-func (v *Values) addText(text []byte, f form, rows int64, at uint32) {
-	if rows == 0 {
-		return
-	}
-	hash := HashText(text)
+func (v *Values) addText(text []byte, hash uint64, f form, rows int64, at uint32) {
 	if size := int64(len(text)); f == numberText && v.lacks(hash) {
 		v.uncounted.Add(hash)
 		v.Lengths.add(Lengths{rows, rows * size, rows, rows * size, size})
@@ -167,103 +184,19 @@ func (l *Lengths) add(m Lengths) {
 	l.Longest = max(l.Longest, m.Longest)
 }
 
-// count adds the rows of e to the entry of the same value, and returns that, or nil if there is none.
-func (v *Values) count(e *entry) *entry {
-	if len(v.slots) == 0 {
-		return nil
-	}
-	slot := *v.find(e.hash)
-	if slot == 0 {
-		return nil
-	}
-	known := &v.entries[slot&positionMask-1]
-	known.rows += e.rows
-	if known.runs < mostRuns && v.RunRows > 0 {
-		sameRun := int64(e.at-known.at) < v.RunRows
-		known.runs = min(mostRuns, known.runs+e.runs-bit(sameRun))
-		if !sameRun {
-			known.at = e.at
-		}
-	}
-	return known
-}
-
-// find returns the slot of a hash, or the empty one where it belongs.
-func (v *Values) find(hash uint64) *uint64 {
-	mask := uint64(len(v.slots) - 1)
-	for i := hash & mask; ; i = (i + 1) & mask {
-		// The upper bits avoid most reads of entries.
-		if n := v.slots[i]; n == 0 || (n^hash)&^positionMask == 0 && v.entries[n&positionMask-1].hash == hash {
-			return &v.slots[i]
-		}
-	}
-}
-
-// admits reports whether there is room for a new value. If there is none, it counts the value as distinct.
-func (v *Values) admits(e *entry, text []byte) bool {
-	switch {
-	case e.form != otherText && v.numbers < v.MostNumbers:
-		v.numbers++
-		return true
-	case e.form == otherText && len(v.entries)-v.numbers < v.Most:
-		return true
-	case e.form == otherText && v.markers <= coltype.MostMarkers && coltype.IsMarker(text):
-		v.markers++
-		return true
-	case v.uncounted == nil:
-		v.uncounted = new(stats.HyperLogLog)
-	}
-	v.uncounted.Add(e.hash)
-	if e.form != otherText && v.filter == nil {
-		v.filter = new(hashFilter)
-		for i := range v.entries {
-			word, mask := v.filter.bit(v.entries[i].hash)
-			*word |= mask
-		}
-	}
-	return false
-}
-
-// hashFilter has a bit for each counted number. Most numbers of a measurement miss it, and so need no search.
-type hashFilter [1 << 10]uint64
-
-func (f *hashFilter) bit(hash uint64) (word *uint64, mask uint64) {
-	return &f[hash>>6%uint64(len(f))], 1 << (hash % 64)
-}
-
-// lacks reports whether a number is certainly not counted, and has no room.
-func (v *Values) lacks(hash uint64) bool {
-	if v.filter == nil {
-		return false
-	}
-	word, mask := v.filter.bit(hash)
-	return *word&mask == 0
-}
-
-func (v *Values) insert(e entry, text []byte) {
-	if 2*len(v.entries) >= len(v.slots) {
-		v.slots = make([]uint64, max(64, 4*len(v.slots)))
-		for n := range v.entries {
-			hash := v.entries[n].hash
-			*v.find(hash) = hash&^positionMask | uint64(n+1)
-		}
-		v.entries = append(make([]entry, 0, len(v.slots)/2), v.entries...)
-	}
-	slot := v.find(e.hash)
-	e.start = uint32(len(v.text))
-	v.entries = append(v.entries, e)
-	v.text = append(v.text, text[:min(len(text), KeptBytes)]...)
-	v.lastInsert = int64(e.at)
-	*slot = e.hash&^positionMask | uint64(len(v.entries))
-}
-
-func (v *Values) textOf(e *entry) []byte { return v.text[e.start:][:min(e.size, KeptBytes)] }
-
 // merge adds the values of later rows.
 func (v *Values) merge(w *Values) {
-	for i := range w.entries {
-		if e := &w.entries[i]; v.count(e) == nil && v.admits(e, w.textOf(e)) {
-			v.insert(*e, w.textOf(e))
+	const prefetched = 512
+	for some := range slices.Chunk(w.entries, prefetched) {
+		v.hashes = v.hashes[:0]
+		for i := range some {
+			v.hashes = append(v.hashes, some[i].hash)
+		}
+		v.prefetch()
+		for i := range some {
+			if e := &some[i]; v.count(e) == nil && v.admits(e, w.textOf(e)) {
+				v.insert(*e, w.textOf(e))
+			}
 		}
 	}
 	if w.uncounted != nil {
