@@ -187,8 +187,12 @@ func TestTrend(t *testing.T) {
 func TestMissingByValue(t *testing.T) {
 	text := written(strings.Fields("1 2 3 4 5 6 7 8 -999.0 -9.99e2")...)
 	_, m := trainedOn(t, "a.csv", text, fitting.Spec{})
+	if !slices.Equal(namesOf(t, m), []string{"x", "x missing"}) || m.Warnings != nil {
+		t.Errorf("the columns are %v, and the warnings %v", namesOf(t, m), m.Warnings)
+	}
+	_, m = trainedOn(t, "a.csv", text, fitting.Spec{Trees: true})
 	if !slices.Equal(warningCodes(m), []string{"missing_value_code"}) || !strings.Contains(m.Warnings[0].Message, `data.missing=["-999"]`) {
-		t.Errorf("the warnings are %v", m.Warnings)
+		t.Errorf("the warnings of trees are %v", m.Warnings)
 	}
 	for rules, want := range map[compat.DataRules][]string{3: {"x"}, feature.Rules: {"x", "x missing"}} {
 		_, m := trainedOn(t, "a.csv", text, fitting.Spec{Rules: rules, Missing: []string{"-999"}})

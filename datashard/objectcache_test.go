@@ -86,7 +86,8 @@ func TestOnlyNewObjectsAreFetched(t *testing.T) {
 		t.Fatal(err)
 	}
 	put("3.parquet", `"c"`, 500)
-	check("3.parquet")
+	check("2.parquet", "3.parquet") // the first rows of the first file show whether its strings are vectors
+	check()
 
 	put("2.parquet", `"rewritten"`, 400)
 	check("2.parquet")

@@ -88,14 +88,14 @@ func TestWideTextIsNotDivided(t *testing.T) {
 	}
 }
 
-// TestUnlistedVectorsInStrings: a job that infers its features reads these columns as text, as it always has.
+// TestUnlistedVectorsInStrings: a job that infers its features reads these vectors, unless they are too wide.
 func TestUnlistedVectorsInStrings(t *testing.T) {
 	for _, size := range []int{30, 262144} {
 		v := fmt.Sprintf("(%d,[1],[0.5])", size)
 		for _, path := range stringVectorFiles(t, v, v, v) {
 			m := manifestOf(t, openAs(t, Source{Path: job.Location(path), Spec: listSpec()}, Options{}))
 			warns := slices.ContainsFunc(m.Warnings, func(w param.Warning) bool { return w.Code == "unread_notation" })
-			if !warns || !slices.Contains(m.Names, "v") {
+			if wide := size > 30; warns != wide || slices.Contains(m.Names, "v.29") == wide {
 				t.Errorf("%s of size %d: columns %s, warnings %v", path, size, m.Names, m.Warnings)
 			}
 		}

@@ -107,10 +107,10 @@ func TestVectorsOfAnotherLengthAreBadRows(t *testing.T) {
 	}
 }
 
-func TestListsAreLeftOutUnlessNamed(t *testing.T) {
+func TestListsAreVectorsUnlessIgnored(t *testing.T) {
 	dir := listFiles(t, "parquet", listRows(12), 12)
 	for reading, want := range map[cell.Reading]string{
-		cell.Undecided: "false [field_not_read]", cell.AsIgnored: "false []", cell.AsNumber: "true []",
+		cell.Undecided: "true []", cell.AsIgnored: "false []", cell.AsNumber: "true []",
 	} {
 		spec := listSpec(job.Feature{Ignore: "tags"})
 		if reading != cell.Undecided {
@@ -138,7 +138,7 @@ func TestCellsOfCSVHoldVectors(t *testing.T) {
 		}
 	}
 	_, m = trainedOn(t, "a.csv", file("y,e", `"[%d.5, %d.25]"`), listSpec())
-	if slices.Contains(m.Names, "e.0") || !slices.Contains(warningCodes(m), "unread_notation") {
+	if !slices.Contains(m.Names, "e.0") || m.Warnings != nil {
 		t.Errorf("a job that does not name the vector has the columns %v and the warnings %v", m.Names, m.Warnings)
 	}
 }
@@ -311,5 +311,15 @@ func TestMissingVectorsInTypedStrings(t *testing.T) {
 	got := predicted(t, m, "b.parquet", smallRowGroups(t, row{"[1, 2, 3]"}, row{"NA"}, row{"[]"}))
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
+	}
+}
+
+// A draft lists its features, and has the user's --ignore in data.read.
+func TestUnlistedColumnOfTypedFileIsIgnored(t *testing.T) {
+	spec := listSpec(job.Feature{Numeric: "e"})
+	spec.Read = map[string]cell.Reading{"x": cell.AsIgnored}
+	m := manifestOf(t, openAs(t, Source{Path: job.Location(listFiles(t, "parquet", listRows(12), 12)), Spec: spec}, Options{}))
+	if slices.Contains(namesOf(t, m), "x") {
+		t.Errorf("the columns are %v", namesOf(t, m))
 	}
 }

@@ -127,6 +127,15 @@ func (p *Policy) MeasureCells(names []string, b *table.Batch) vectorcell.TextVec
 	return found
 }
 
+// MeasureKey returns all that the result of MeasureTyped depends on beside the file, given the chosen columns.
+func (p *Policy) MeasureKey(chosen []columnar.Field) any {
+	asked := map[string]bool{}
+	for _, f := range chosen {
+		asked[f.Name] = p.asksForNumbers(f.Name)
+	}
+	return []any{asked, p.ScoresSparseRows()}
+}
+
 // MeasureTyped finds the vectors in the first batch of the chosen columns of a typed file. Its result is the zero value
 // if there are no such cells.
 func (p *Policy) MeasureTyped(ctx context.Context, c columnar.Source,

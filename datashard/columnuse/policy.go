@@ -70,6 +70,11 @@ func (p *Policy) ChooseColumns(fields []columnar.Field, keys PartitionKeys) (cho
 		want = append(want, all[n])
 		chosen = append(chosen, names[n])
 	}
+	for _, name := range Without(names, chosen) {
+		if p.Spec.Read[name] != cell.Undecided { // the job's check of data.read must find the column
+			ignored = append(ignored, name)
+		}
+	}
 	return append(chosen, ignored...), want
 }
 
@@ -82,8 +87,7 @@ func (p *Policy) needed(names, ignored []string, keys PartitionKeys) []int {
 		if compiled, err := datastats.Compile(p.SpecFor(known), known, false, false); err == nil {
 			want = compiled.Want()
 		}
-		// Up to 0.6.0 this column was the label, so it is in the data hashes and transforms of interrupted jobs.
-		if i := slices.Index(known, datastats.UnusedLabel(p.Spec, known)); i >= 0 && known[i] != "" && want != nil {
+		if i := slices.Index(known, p.formerLabel(known)); i >= 0 && known[i] != "" && want != nil {
 			want = slices.Sorted(slices.Values(append(slices.Clip(want), i)))
 		}
 	} else if t := p.Transform(); t != nil {
@@ -102,6 +106,15 @@ func (p *Policy) needed(names, ignored []string, keys PartitionKeys) []int {
 	return positions
 }
 
+// formerLabel returns the column that an interrupted job of an earlier release reads without using it, or "". Up to 0.6.0
+// it was the label of a decomposition, so it is in the data hashes and transforms of such jobs.
+func (p *Policy) formerLabel(columns []string) string {
+	if !p.Spec.Rules.IsFrozen() {
+		return ""
+	}
+	return datastats.UnusedLabel(p.Spec, columns)
+}
+
 // ignoredOf returns the columns that the job ignores, by name or by a pattern, and has no other use for.
 func (p *Policy) ignoredOf(fields []columnar.Field, keys PartitionKeys) []string {
 	if p.Fitted != nil || !slices.ContainsFunc(p.Spec.Features, func(f job.Feature) bool { return f.Ignore != "" }) {
@@ -112,7 +125,7 @@ func (p *Policy) ignoredOf(fields []columnar.Field, keys PartitionKeys) []string
 		names = append(names, f.Name)
 	}
 	if compiled, err := datastats.Compile(p.SpecFor(names), names, false, false); err == nil {
-		label := datastats.UnusedLabel(p.Spec, names) // it is read, for the reason that needed gives
+		label := p.formerLabel(names)
 		return slices.DeleteFunc(slices.Clone(compiled.Ignored()), func(name string) bool { return name == label })
 	}
 	return slices.DeleteFunc(names, func(name string) bool { return !p.Ignores(name) })

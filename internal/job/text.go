@@ -94,3 +94,16 @@ func (c *checker) frequencies(t *Text) {
 		c.fault(low, "is more than data.text.max_df, %v: no term would be left", t.MaxDF)
 	}
 }
+
+// InferredText returns the data.text of the columns that a draft or a job takes for documents, in data of so many rows.
+func InferredText(columns []string, rows int64) *Text {
+	t := newWithDefaults[Text]()
+	t.Field = columns
+	switch { // more than 2 documents for a term costs accuracy unless there are very many
+	case rows >= 200_000:
+		t.MinDF = 5
+	case rows >= 1000:
+		t.MinDF = 2
+	}
+	return t
+}

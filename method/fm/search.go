@@ -47,7 +47,7 @@ var precisions = []float64{30, 100, 300, 1000}
 // That requires long sparse rows that are not text: in short rows stagewise also finds the interactions of rare
 // columns, and on text AdaGrad misses strong ones.
 func needsTrials(j *job.Job, p *plan.Plan, x *choice.Problem) bool {
-	if j.Model.Init != "" || p.Train.Expansion != nil || j.Data.Text != nil || x.Documents {
+	if j.Model.Init != "" || p.Train.Expansion != nil || x.Text != nil || x.Documents {
 		return false
 	}
 	longAndSparse := x.Nonzeros > fewValues && x.Nonzeros < min(maxValues, maxDensity*float64(x.Used))

@@ -18,6 +18,7 @@ func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
 	s := &networkSearch{job: *p.Job, open: *p.Job.Search, rows: p.TrainRows, keys: p.Keys, split: p.Train.Folds, scores: scores}
 	s.job.Search, s.fixedFolds = nil, p.Train.HasFolds()
 	s.job.AutoRounds = false
+	s.hasText = p.Text() != nil
 	decisions := s.setSteps()
 	if s.rows > kind.FewNetworkRows {
 		decisions = append(decisions, saveTraffic(&s.job, p)...)
@@ -92,6 +93,7 @@ type networkSearch struct {
 	next   *job.Job    // the first trial without a score
 	tried  []string
 
+	hasText    bool
 	fixedFolds bool  // the data determines each row's fold
 	singleRows int64 // the number of rows after expanding counted rows
 }
@@ -160,7 +162,7 @@ func (s *networkSearch) first() candidate {
 		steps = firstSteps / 16
 	}
 	c := candidate{epochs: (steps + s.steps() - 1) / s.steps(), penalty: firstPenalty}
-	if s.job.Data.Text != nil {
+	if s.hasText {
 		c.penalty = textPenalty
 	} else if s.rows < leastSearched {
 		c.penalty = 0

@@ -5,7 +5,6 @@ import os
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
-from fnmatch import fnmatchcase
 from typing import Any, Self
 
 import numpy as np
@@ -17,7 +16,6 @@ from sklearn.utils.validation import check_is_fitted, validate_data
 
 from ._errors import InputError, warn
 from ._job import Draft, flatten, nest
-from ._lists import vector_columns
 from ._matrix import Matrix, plain_row, reject_masked
 from ._messages import naming
 from ._model import Model
@@ -169,16 +167,6 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
         taken = {*keys.get("data.read", ()), *(split.values() if isinstance(split, Mapping) else ())}
         if found := text_columns(keys["data.train"], [name for name in self._contents if name not in taken]):
             keys["data.text.field"] = found
-
-    def _detect_vectors(self, keys: dict[str, Any]) -> None:
-        """Name a table's vectors, which a job would leave out of its inferred features. A draft finds them itself."""
-        features = keys.get("data.features") or []
-        if not self._contents or "model.kind" not in keys or any("ignore" not in feature for feature in features):
-            return
-        ignored = [str(pattern) for feature in features for pattern in np.atleast_1d(feature["ignore"])]
-        names = [name for name in self._contents if not any(fnmatchcase(name, pattern) for pattern in ignored)]
-        if vectors := vector_columns(keys["data.train"], names):
-            keys["data.read"] = {**dict.fromkeys(vectors, "number"), **keys.get("data.read", {})}
 
     def _train(self, keys: Mapping[str, Any], task: str | None = None) -> None:
         """Run the job with these keys or, with a `task`, the one that the command drafts from them."""

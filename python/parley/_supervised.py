@@ -257,7 +257,6 @@ class Supervised(Estimator):
                 raise InputError(f"class_weight: y has no class {unknown[0]!r}")
             keys["model.class_weight"] = {str(classes[name]): weight for name, weight in weights.items()}
         self._detect_text(keys)
-        self._detect_vectors(keys)
         self._list_features(keys)
         task = "classification" if is_classifier(self) else "regression"
         self._train(keys, task if kind == AUTO else None)

@@ -92,7 +92,6 @@ class TopicModel(ClassNamePrefixFeaturesOutMixin, TransformerMixin, Estimator): 
         self._detect_text(keys)
         if "data.text.field" not in keys:
             self._list_numbers(keys)
-            self._detect_vectors(keys)
         if keys["model.kind"] == "lsi" and "model.init" not in keys and (self._contents or "data.train.path" in keys):
             keys.setdefault("model.standardize", False)
         self._train(keys)

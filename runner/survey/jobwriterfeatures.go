@@ -8,6 +8,7 @@ import (
 	"parley/internal/feature"
 	"parley/internal/feature/datastats"
 	"parley/internal/feature/fitting"
+	"parley/internal/job"
 	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
 )
@@ -135,16 +136,8 @@ func (w *jobWriter) hasOnlyLists() bool {
 	return w.draft.given.Data.Text == nil && !slices.ContainsFunc(w.draft.texts, func(c *Column) bool { return !c.isList() })
 }
 
-// minDF is how many documents must have a term. More than 2 costs accuracy unless there are very many.
-func (w *jobWriter) minDF() int {
-	switch rows := w.draft.survey.Rows; {
-	case rows < 1000:
-		return 1
-	case rows < 200_000:
-		return 2
-	}
-	return 5
-}
+// minDF is how many documents must have a term.
+func (w *jobWriter) minDF() int { return int(job.InferredText(nil, w.draft.survey.Rows).MinDF) }
 
 // matrixFeatures writes data.features. A wide table gets a pattern, since the size of a job file is limited.
 func (w *jobWriter) matrixFeatures() {

@@ -96,7 +96,8 @@ func (t *typedTable) batch(i int, want []int, typed bool) *table.Batch {
 
 func randomSpec(r *rand.Rand) featurefit.Spec {
 	above := 0.5
-	s := featurefit.Spec{Rules: pick(r, compat.DataRules(1+r.IntN(feature.Rules)), feature.Rules), Holdout: pick(r, 0, 0.3), Read: map[string]cell.Reading{},
+	// So many Rows leave the sample empty, which has typed numbers by their bits.
+	s := featurefit.Spec{Rows: 1 << 50, Rules: pick(r, compat.DataRules(1+r.IntN(feature.Rules)), feature.Rules), Holdout: pick(r, 0, 0.3), Read: map[string]cell.Reading{},
 		Label:   pick(r, &job.Label{Column: "y"}, &job.Label{Column: "y", Above: &above}, &job.Label{Column: "y", Map: map[string]float64{"1": 1, "1e+15": 2, "*": 0}}),
 		Target:  pick(r, featurefit.NoTarget, featurefit.ForClasses, featurefit.ForNumbers),
 		Hash:    pick(r, nil, &job.Hash{Bits: pick(r, 3, 22)}),

@@ -1,6 +1,7 @@
 package decoder
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"parley/datashard/format/vectorcell"
 	"parley/datashard/location"
 	"parley/internal/parse/cell"
+	"parley/internal/plan"
 	"parley/internal/rows/table"
 )
 
@@ -71,24 +73,27 @@ func (d *Decoder) measure(ctx context.Context, column string) (table.ListLengths
 }
 
 // measureStrings finds the vectors among the strings of typed files, in the first rows of the first file. It reads
-// them once for all files, and only those that may be wanted as vectors. A job that infers its features warns of any,
-// but only in local files, since a remote one would have to be fetched although its rows are cached.
+// them once for all files, and only those that may be wanted as vectors. The result is cached like decoded rows, since
+// a remote file would otherwise have to be fetched for it.
 func (d *Decoder) measureStrings(ctx context.Context, fields []columnar.Field) (vectorcell.TextVectors, error) {
-	chosen := d.Policy.MayBeVector
-	if d.Policy.Fitted == nil && d.Policy.Spec.Automatic() && d.Files[0].Object == nil {
-		chosen = d.Policy.IsString
-	}
-	if d.Stored.Columnar == nil || !slices.ContainsFunc(fields, chosen) {
+	wanted := slices.DeleteFunc(slices.Clone(fields), func(f columnar.Field) bool { return !d.Policy.MayBeVector(f) })
+	if d.Stored.Columnar == nil || len(wanted) == 0 {
 		return vectorcell.TextVectors{}, nil
 	}
 	d.measuring.Lock()
 	defer d.measuring.Unlock()
 	for i := 0; i < len(d.Files) && d.inStrings.Lengths == nil; i++ {
-		err := d.readTyped(ctx, d.Files[i], func(c columnar.Source) (err error) {
-			d.inStrings, err = d.Policy.MeasureTyped(ctx, c, chosen)
+		measure := func(c columnar.Source) (err error) {
+			d.inStrings, err = d.Policy.MeasureTyped(ctx, c, d.Policy.MayBeVector)
 			return err
-		})
+		}
+		empty, err := d.convertOnce(conversion{id: plan.SplitID{File: i}, index: &d.inStrings,
+			settings: []any{"strings", d.Policy.MeasureKey(wanted)},
+			write:    func(*bufio.Writer) error { return d.readTyped(ctx, d.Files[i], measure) }})
 		if err != nil {
+			return vectorcell.TextVectors{}, err
+		}
+		if err := empty.Close(); err != nil {
 			return vectorcell.TextVectors{}, err
 		}
 	}

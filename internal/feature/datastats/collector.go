@@ -349,7 +349,7 @@ func (f *Collector) Readings() (read map[string]string, fits bool) {
 		read[name] = string(r)
 	}
 	_, variants := f.total().NextPass()
-	return read, !changed && f.total().Settle(all) && variants == nil && f.total().Findings().MissingCodes == nil
+	return read, !changed && f.total().Settle(all) && variants == nil && !f.total().Findings().ChangeFeatures()
 }
 
 // NextPass sets what a second pass needs beside Manifest.Read: the columns with markers such as #DIV/0!, the labels that
@@ -400,8 +400,8 @@ func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 	f.NextPass(&final)
 	final.CaseVariants = nil
 	final.Findings = nil
-	if codes := f.total().Findings().MissingCodes; codes != nil { // test data needs them
-		final.Findings = &plan.Findings{MissingCodes: codes}
+	if found := f.total().Findings(); found.ChangeFeatures() { // test data needs these
+		final.Findings = &plan.Findings{MissingCodes: found.MissingCodes, Texts: found.Texts}
 	}
 	final.Warnings = slices.Concat(final.Warnings, f.total().MissingCodes(), f.total().AmbiguousNumbers(f.spec.Read),
 		f.total().Unreadable().Warnings(), f.total().UnreadNotations(f.spec.Read), f.total().Doubts(),

@@ -138,7 +138,7 @@ func (c *planCompiler) quality() {
 
 // text compiles data.text.
 func (c *planCompiler) text(sparse bool) {
-	t := c.spec.Text
+	t := cmp.Or(c.spec.Text, c.inferredText())
 	if t == nil {
 		return
 	}

@@ -61,7 +61,7 @@ func (c *planCompiler) automatic() {
 			}
 		}
 	}
-	if len(r.Auto) == 0 && !c.Failed() && c.spec.Text == nil {
+	if len(r.Auto) == 0 && !c.Failed() && c.plan.terms == nil {
 		c.Fault("data.features", "no feature columns are left: list them in data.features")
 	}
 }

@@ -292,7 +292,7 @@ func (f *Fit) Decisions() (all []coltype.Decision) {
 			all = append(all, coltype.Decision{Column: name, As: r, Rows: f.rows, Why: why})
 		}
 	}
-	return append(all, f.labelClasses().decisions(f.rows)...)
+	return slices.Concat(all, f.documentDecisions(), f.labelClasses().decisions(f.rows))
 }
 
 // whyFound returns what the Findings say about a column, or "".

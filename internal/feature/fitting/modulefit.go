@@ -37,6 +37,7 @@ func (m *moduleStats) begin(f *Fit) {
 		m.inputAt[c.Column] = c
 		if c.Type != usermodel.ID && !c.List { // the profile finds notations, and codes for missing values
 			f.columns.modes[c.Column] = profileNumbers
+			f.columns.Modes[c.Column] = f.columns.tableMode(c.Column)
 		}
 	}
 	for range f.plan.tables {

@@ -67,9 +67,13 @@ func (f *Fit) decide() *openTypes {
 	if f.columns.Sample != nil {
 		typed := f.typed()
 		typed.FindQuantities()
-		unused := f.unused(typed)
+		unused := typed.Unused()
+		o.findings.Texts = f.documents(typed, unused)
+		f.keepNeeded(typed, unused, o.findings.Texts != nil)
 		for _, c := range typed.Columns {
-			if why := unused[c.Name]; why != "" {
+			if slices.Contains(o.findings.Texts, c.Name) {
+				c.Type = coltype.Type{}
+			} else if why := unused[c.Name]; why != "" {
 				o.findings.Reasons = with(o.findings.Reasons, c.Name, why+": "+coltype.UseAdvice(c.Name, c.Reading))
 				c.Type = coltype.Type{Reading: cell.AsIgnored}
 			} else if c.IsMeasured && !c.Marked {
@@ -131,10 +135,10 @@ func (f *Fit) textsOf(column int, a *inferredColumnStats) coltype.CategoryStats 
 	return n
 }
 
-// unused is profile.Typed.Unused with the exceptions that the job's other settings make.
-func (f *Fit) unused(t *profile.Typed) map[string]string {
-	spec, unused := &f.plan.spec, t.Unused()
-	isLeft := len(f.plan.config.Features) > 0 || spec.Text != nil
+// keepNeeded removes the columns from unused that the job's other settings ask for, or all if no other feature is left.
+func (f *Fit) keepNeeded(t *profile.Typed, unused map[string]string, hasText bool) {
+	spec := &f.plan.spec
+	isLeft := hasText || len(f.plan.config.Features) > 0 || f.plan.terms != nil
 	for _, c := range t.Columns {
 		// The later rows of a stream may repeat an id or have other categories, and data.min_count=1 asks for all ids.
 		if !c.IsKey && c.Reading == cell.AsCategory && (spec.Stream || spec.MinCount == 1 && c.Content == coltype.IDs) {
@@ -143,9 +147,8 @@ func (f *Fit) unused(t *profile.Typed) map[string]string {
 		isLeft = isLeft || c.IsInput && c.Reading != cell.AsIgnored && unused[c.Name] == ""
 	}
 	if !isLeft {
-		return nil
+		clear(unused)
 	}
-	return unused
 }
 
 // Doubts warns of the columns whose looks the label contradicts.

@@ -151,3 +151,16 @@ func TestOpenTypesOfMergedFits(t *testing.T) {
 		t.Errorf("%d rows are sampled, and the types are %v", n, merged.Readings())
 	}
 }
+
+func TestDocumentsBecomeWords(t *testing.T) {
+	review := func(row int) any { return fmt.Sprintf("it was %s on day %d", []string{"good", "bad"}[row%2], row) }
+	d := openTable("review", review, func(row int, _ float64) float64 { return float64(row % 2) })
+	s := Spec{Rules: feature.Rules, Label: &job.Label{Column: "y"}, Target: ForAny}
+	if _, tr := d.twoPasses(t, s); !slices.Contains(tr.Layout().Names(), "good") || tr.Layout().Names()[0] != "z" {
+		t.Errorf("the columns are %.200v", tr.Layout().Names())
+	}
+	s.Read = map[string]cell.Reading{"review": cell.AsCategory}
+	if _, tr := d.twoPasses(t, s); slices.Contains(tr.Layout().Names(), "good") {
+		t.Error("data.read does not keep the category")
+	}
+}

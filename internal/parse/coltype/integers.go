@@ -55,13 +55,13 @@ func ExaminesIntegers(name string, position int) bool {
 func (p *Profile) Bounds() (least, most float64) { return p.Tails[0][0].Value, -p.Tails[1][0].Value }
 
 // hasOnlyIntegers reports whether all values are plain integers, and Profile.Integers has had them examined.
-func (p *Profile) hasOnlyIntegers() bool {
-	return p.Integers && p.Numbers > 0 && p.Others == 0 && p.Fractions == 0
+func (c *Column) hasOnlyIntegers() bool {
+	return c.Integers && c.Numbers > 0 && c.Others == 0 && c.Fractions == 0
 }
 
 // hasMostlyIntegers is hasOnlyIntegers, but allows a few strays, as in a row of units.
-func (p *Profile) hasMostlyIntegers() bool {
-	return p.Integers && p.Fractions == 0 && nearly(p.Numbers, p.Values())
+func (c *Column) hasMostlyIntegers() bool {
+	return c.Integers && c.Fractions == 0 && nearly(c.Numbers, c.Values())
 }
 
 // countsRows reports whether a column numbers the rows of its table from 0 or 1, in any order and with few gaps.

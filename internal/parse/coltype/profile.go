@@ -9,7 +9,6 @@ import (
 	"bytes"
 	"math"
 	"slices"
-	"unicode/utf8"
 
 	"parley/internal/job/compat"
 	"parley/internal/linalg"
@@ -279,8 +278,8 @@ func (p *Profile) addTime(text []byte, n int64) {
 
 // MayBeFormatted reports whether a cell may be a time, an infinity, or a number with separators or a unit.
 func (p *Profile) MayBeFormatted(text []byte) bool {
-	if !slices.ContainsFunc(text, func(c byte) bool { return c-'0' <= 9 || c >= utf8.RuneSelf }) { // most names
-		return len(text) > 0 && (text[0]|0x20 == 'i' || text[0] < '0') && cell.Infinity(text) != 0
+	if len(text) > 0 && !slices.ContainsFunc(text, func(c byte) bool { return (c|0x20)-'a' > 'z'-'a' }) { // a word
+		return text[0]|0x20 == 'i' && cell.Infinity(text) != 0
 	}
 	return cell.MayBeNumberOrTime(text) || p.has(compat.MoreNotations) && cell.MayBeAmount(text) ||
 		cell.Infinity(text) != 0 || cell.MayBePeriod(text) && p.has(compat.Periods)

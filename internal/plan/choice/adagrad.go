@@ -106,7 +106,7 @@ func (x *Problem) limitWorkers(j *job.Job, p *plan.Plan) []Decision {
 		j.Run.Workers = 1
 		return []Decision{{"run.workers", 1, fmt.Sprintf("%.0f rows are too few for several workers", x.TrainRows)}}
 	}
-	text := x.loss.Labels == objective.Classes && (x.Documents || j.Data.Text != nil)
+	text := x.loss.Labels == objective.Classes && (x.Documents || x.Text != nil)
 	raised := j.Run.Workers > p.Job.Run.Workers // by generalWorkers, for very long documents
 	n := int(math.Ceil(x.weightedRows() / workerDocuments))
 	if !text || raised || j.Model.Init != "" || n >= j.Run.Workers {
@@ -122,12 +122,12 @@ func (x *Problem) weightedRows() float64 { return float64(x.TrainRows * (1 - x.W
 func (x *Problem) chooseRate(j *job.Job, train *plan.Manifest) []Decision {
 	o := &j.Optimizer
 	switch steps := x.weightedRows() * float64(j.Run.Epochs); {
-	case x.loss.Labels == objective.Classes && x.documents(j):
+	case x.loss.Labels == objective.Classes && x.documents():
 		o.Rate, o.Damping = x.documentSteps(j)
 		return []Decision{{"optimizer.rate", o.Rate, "it suits normalized documents"}}
 	case x.loss.Labels == objective.Classes:
 		// The norm of such rows is unknown, so the default rate stays.
-		if j.Model.RawPenalty && !j.HasPenaltyFactors() && train.Sparse || hasUnscaledTerms(j) {
+		if j.Model.RawPenalty && !j.HasPenaltyFactors() && train.Sparse || x.hasUnscaledTerms() {
 			return nil
 		}
 		o.Rate, o.Damping = min(softmaxRate/(x.Nonzeros+1), softmaxRate/4), softmaxDamping
@@ -147,7 +147,7 @@ func (x *Problem) chooseRate(j *job.Job, train *plan.Manifest) []Decision {
 // they take the steps of plain SGD, which regularize like an L2 penalty. More epochs then need smaller steps.
 func (x *Problem) documentSteps(j *job.Job) (rate, damping float64) {
 	rate = documentRate * linalg.Log(max(2, min(x.width, manyClasses))) / math.Sqrt(float64(j.Run.Epochs))
-	if t := j.Data.Text; t != nil {
+	if t := x.Text; t != nil {
 		rate /= float64(max(1, len(t.Field))) // each text column has norm 1, so the squared norms add up
 		if len(j.Data.Features) > 0 {
 			return rate / mixedDivisor, float64(softmaxDamping) / mixedDivisor
@@ -158,8 +158,8 @@ func (x *Problem) documentSteps(j *job.Job) (rate, damping float64) {
 
 // hasUnscaledTerms reports whether the term values of unnormalized documents may be far from 1. That holds for tf-idf,
 // whereas most plain counts are 1.
-func hasUnscaledTerms(j *job.Job) bool {
-	return j.Data.Text != nil && j.Data.Text.Weight == "tfidf"
+func (x *Problem) hasUnscaledTerms() bool {
+	return x.Text != nil && x.Text.Weight == "tfidf"
 }
 
 // overfitPenalty returns a typical penalty for data with few rows for each parameter, and 0 for
@@ -170,7 +170,7 @@ func (x *Problem) overfitPenalty(j *job.Job) float64 {
 		unit *= x.Dispersion
 	}
 	switch columns := float64(x.Used); {
-	case x.documents(j) || j.Data.Text != nil:
+	case x.documents() || x.Text != nil:
 	case x.sparse() && x.informative() < 20*columns:
 		return cmp.Or(x.Precision, sparsePrecision) * unit
 	case x.informative() < 5*columns:

@@ -32,7 +32,7 @@ const (
 // pathLimit returns the bytes up to which quasi_newton trains a job whose labels have little noise. Adagrad is tuned
 // for one worker of plain softmax, and a job with its own penalty expects the optimum.
 func (x *Problem) pathLimit(j *job.Job) int64 {
-	onlyText := x.documents(j) && len(j.Data.Features) == 0
+	onlyText := x.documents() && len(j.Data.Features) == 0
 	plain := j.Auto.L2 && j.Model.ClassWeight == "" && !x.Weighted && !j.Model.OneAgainstRest()
 	if onlyText && plain && x.width > manyClasses && j.AutoWorkers && x.TrainRows <= classWorkerRows {
 		return maxDocumentPathBytes

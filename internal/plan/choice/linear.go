@@ -45,7 +45,8 @@ type Problem struct {
 	loss      objective.Loss
 	shares    []float64 // of the classes
 	TrainRows float64
-	keys      float64 // of the columns that the data has, and the biases
+	Text      *job.Text // see plan.Plan.Text
+	keys      float64   // of the columns that the data has, and the biases
 	width     float64
 	folds     *plan.Folds // of data.split, or nil
 	scaling   *scaling.Scaling
@@ -54,7 +55,7 @@ type Problem struct {
 // NewProblem describes a plan.
 func NewProblem(p *plan.Plan) *Problem {
 	x := &Problem{Statistics: p.Train.Statistics, loss: p.Job.Model.RowLoss(), TrainRows: float64(p.TrainRows),
-		width: float64(p.Width), folds: p.Train.Folds, scaling: p.Scaling}
+		width: float64(p.Width), folds: p.Train.Folds, scaling: p.Scaling, Text: p.Text()}
 	if x.Statistics == nil { // no row has a weight, which fails the job later
 		x.Statistics = &scaling.Statistics{Effective: 1, Rate: 1, Dispersion: 1, LabelMean: 1, Used: p.Train.Columns, Classes: make([]float64, len(p.Train.Labels))}
 	}
@@ -69,7 +70,7 @@ func NewProblem(p *plan.Plan) *Problem {
 func (x *Problem) sparse() bool { return x.Nonzeros < 0.1*float64(x.Used) }
 
 // documents reports whether the rows are documents of norm 1.
-func (x *Problem) documents(j *job.Job) bool { return x.Documents || normalizes(j.Data.Text) }
+func (x *Problem) documents() bool { return x.Documents || normalizes(x.Text) }
 
 func normalizes(t *job.Text) bool {
 	return t != nil && (t.Normalize == nil && t.Weight == "tfidf" || t.Normalize != nil && *t.Normalize)
@@ -227,7 +228,7 @@ func (x *Problem) prefersAdaGrad(j *job.Job, train *plan.Manifest, solver *param
 	case solver.Thorough:
 	// Expanded counts are shuffled only within groups, so they stay nearly as sorted as the table, which hurts adagrad.
 	case train.Expansion != nil && len(train.Expansion.Groups) > 1:
-	case x.loss.Margins && (train.Sparse || j.Data.Text != nil) && x.sparse():
+	case x.loss.Margins && (train.Sparse || x.Text != nil) && x.sparse():
 		return "on sparse rows, hinge generalizes better with early stopping than at the optimum"
 	}
 	return ""
@@ -320,7 +321,7 @@ func (x *Problem) penaltyRange(j *job.Job) (first, usual float64) {
 	unit := penaltyUnit(s)
 	switch {
 	case s.Prior:
-	case x.documents(j):
+	case x.documents():
 		return 10 * unit, 0.1 * unit // normalized terms have small values, and need large weights
 	case x.Nonzeros < 0.01*float64(x.Used):
 		return 1000 * unit, 10 * unit

@@ -55,13 +55,13 @@ func (x *Problem) followPath(j *job.Job, p *plan.Plan) {
 	}
 	x.setStrengths(s, j)
 	s.LogLink = x.loss.Labels == objective.Counts
-	s.BoundSteps = !x.documents(j) && !x.loss.IsLeastSquares()
+	s.BoundSteps = !x.documents() && !x.loss.IsLeastSquares()
 	if x.loss.Link == objective.Logit && x.loss.Formula == nil {
 		s.MostCurvature = 0.25 // p·(1-p) at p = 1/2
 	}
 	// Documents get no head (see setHead), since terms are hardly correlated. Nor do several classes with L1, since
 	// each would need a matrix for its own nonzero weights.
-	if !x.documents(j) && (j.Model.L1 == 0 || s.Outputs == 1) {
+	if !x.documents() && (j.Model.L1 == 0 || s.Outputs == 1) {
 		x.setHead(s)
 	}
 	solver.Path = s
@@ -92,7 +92,7 @@ func (x *Problem) setStrengths(s *param.PathSettings, j *job.Job) {
 		s.Strengths = []float64{100 * strength} // so strong that the fit stays at the prior
 		// End the path early: the classes are separated by then, and weaker penalties only make the model
 		// overconfident.
-		if x.documents(j) && x.loss.Labels.AreClasses() {
+		if x.documents() && x.loss.Labels.AreClasses() {
 			last = 1e-3 * unit / 2
 		}
 	case j.Model.Init != "":
@@ -111,7 +111,7 @@ func (x *Problem) setStrengths(s *param.PathSettings, j *job.Job) {
 			s.Strong = len(s.Strengths) + 1
 		}
 		s.Strengths = append(s.Strengths, strength)
-		if strength > 20*usual || strength < usual/500 || j.Run.Parts == 0 && !x.documents(j) {
+		if strength > 20*usual || strength < usual/500 || j.Run.Parts == 0 && !x.documents() {
 			strength /= 10
 		} else {
 			strength /= math.Sqrt(10)

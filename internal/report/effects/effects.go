@@ -67,7 +67,7 @@ func Read(stored *artifact.Model) (*Model, error) {
 		return nil, param.Errorf(param.Invalid, "only linear and additive models have effects to draw, and this is a %s model: see parley evaluate --importance", stored.Kind)
 	case large && stored.IsAdditive():
 		return nil, param.Errorf(param.Invalid, "the model has too many parameters to draw its effects: see parley evaluate --importance")
-	case stored.IsLinear() && (large || m.spans == nil || j.Data.Text != nil):
+	case stored.IsLinear() && (large || m.spans == nil || len(t.CellRules().Text) > 0):
 		m.heaviest, err = explain.Heaviest(stored, maxCategories/2)
 		if err != nil || large {
 			return m, err
