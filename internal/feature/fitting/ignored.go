@@ -30,7 +30,7 @@ const (
 
 // expectedReasons are those of the decisions that are coltype.Decision.Expected.
 var expectedReasons = []string{coltype.WhyPlain, whyIgnored, whyUnlisted, whyUnselected, whyGroup, whyNotOfEvent,
-	whyNoArgument, whyConstant}
+	whyNoArgument, whyConstant, coltype.WhyConstant}
 
 const whyProduct = "the cross multiplies by its continuous columns, whose values are too rare to be categories: give them bins to cross their ranges"
 

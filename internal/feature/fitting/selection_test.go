@@ -64,7 +64,7 @@ func TestListsAndPatterns(t *testing.T) {
 
 func TestEveryColumnIsAccountedFor(t *testing.T) {
 	unnamed := `"": ` + whyUnnamed
-	constant := "c1: it has the same value in all rows: to use it, set data.read={c1: category}"
+	constant := "c1: it has the same value in all rows"
 	for keys, want := range map[string][]string{
 		`hash: 8`:                                {"rate: " + whyConstant, unnamed},
 		`features: [{numeric: "x?"}]`:            {unnamed, "km/h, c1, rate, note: " + whyUnlisted},

@@ -74,7 +74,10 @@ func (f *Fit) decide() *openTypes {
 			if slices.Contains(o.findings.Texts, c.Name) {
 				c.Type = coltype.Type{}
 			} else if why := unused[c.Name]; why != "" {
-				o.findings.Reasons = with(o.findings.Reasons, c.Name, why+": "+coltype.UseAdvice(c.Name, c.Reading))
+				if why != coltype.WhyConstant {
+					why += ": " + coltype.UseAdvice(c.Name, c.Reading)
+				}
+				o.findings.Reasons = with(o.findings.Reasons, c.Name, why)
 				c.Type = coltype.Type{Reading: cell.AsIgnored}
 			} else if c.IsMeasured && !c.Marked {
 				o.findings.Reasons = with(o.findings.Reasons, c.Name, profile.WhyMeasured)
@@ -140,8 +143,11 @@ func (f *Fit) keepNeeded(t *profile.Typed, unused map[string]string, hasText boo
 	spec := &f.plan.spec
 	isLeft := hasText || len(f.plan.config.Features) > 0 || f.plan.terms != nil
 	for _, c := range t.Columns {
-		// The later rows of a stream may repeat an id or have other categories, and data.min_count=1 asks for all ids.
-		if !c.IsKey && c.Reading == cell.AsCategory && (spec.Stream || spec.MinCount == 1 && c.Content == coltype.IDs) {
+		switch isID := c.Content == coltype.IDs; {
+		case c.IsKey:
+		case spec.Stream && (isID || unused[c.Name] == coltype.WhyConstant), // later rows may repeat it, or differ
+			isID && spec.MinCount == 1,
+			spec.Decomposition != nil && unused[c.Name] == coltype.WhyConstant: // each column has a place in the factors
 			delete(unused, c.Name)
 		}
 		isLeft = isLeft || c.IsInput && c.Reading != cell.AsIgnored && unused[c.Name] == ""

@@ -123,11 +123,25 @@ func (c *Column) WhyUnused(t Type) string {
 		return "it looks like the row numbers of an earlier table, which may have been sorted by the label"
 	case t.Content == IDs && isComplete:
 		return "nearly every value is unique, like an id, so it does not generalize to other rows"
-	case t.Reading == cell.AsCategory && c.Scale <= 1 && c.Missing == 0 && c.names().Distinct == 1 &&
-		(c.Numbers == 0 || c.hasOnlyIntegers() && (c.Padded == 0 || c.Padded == c.Numbers)):
-		return "it has the same value in all rows"
+	case c.Scale <= 1 && !c.IsQuantity && c.isConstant(t.Reading):
+		return WhyConstant
 	}
 	return ""
+}
+
+// WhyConstant is the result of WhyUnused for a column with a single value.
+const WhyConstant = "it has the same value in all rows"
+
+// isConstant reports whether all rows have the same number or category.
+func (c *Column) isConstant(r cell.Reading) bool {
+	switch {
+	case c.Missing > 0:
+		return false
+	case c.Numbers == 0:
+		return r == cell.AsCategory && c.names().Distinct == 1
+	}
+	least, most := c.Bounds()
+	return least == most && c.NonNumeric() == 0 && (c.Padded == 0 || c.Padded == c.Numbers) && !r.IsTime()
 }
 
 // AsQuantity returns the type under which a column of ids, codes or row numbers would be a quantity. Its Reading is
