@@ -3,33 +3,33 @@
 // profile as text for a terminal or as an HTML page, and drafts a job that trains on the data.
 //
 // The main function is Profile. parley data profile calls it. It reads all rows of a datashard.Scanner
-// once, in order, and returns a Survey. A Survey is plain data, and its JSON is an interface for
-// other programs. The result is deterministic. For a draft of large data, a Profiler reads only an excerpt.
+// into a profile.Table, on all cores, and returns a Survey. The types of the columns are those that a job infers. A
+// Survey is plain data, and its JSON is an interface for other programs. The result is deterministic. For a draft of
+// large data, a Profiler reads only an excerpt.
 //
 // Memory is bounded. Up to 100,000 distinct values per column are counted exactly, or fewer if
 // those of all columns exceed 128 MiB. Beyond that, statistics are estimated, and marked as
-// estimates. Relations between columns and the label are estimated from a sample of up to 20,000
+// estimates. Relations between columns and the label are estimated from a sample of about 20,000
 // rows.
 //
-// Profile runs in the caller's goroutine. Any number of goroutines may read a Survey.
+// Any number of goroutines may read a Survey.
 //
 // # Profiling
 //
-// survey.go opens the data, tablereader.go reads the rows of a table, and excerpt.go limits how many. accumulator.go
-// counts the cells of one column. columnprofile.go turns the counts into the Column of column.go, with kind.go for its
-// type, stats.go, valuecounter.go and histogram.go for its statistics, and wide.go for tables with very many columns.
-// sparse.go profiles sparse rows, and vectors.go marks the columns that were lists. sample.go keeps the sampled rows.
-// label.go guesses the label, classes.go tells its classes apart, and leak.go finds columns that give it away.
-// quantities.go, rownumbers.go and ids.go tell quantities, row numbers and useful ids apart. print.go and page.go render
-// a Survey, with the formats of humanize.go.
+// survey.go opens the data, tablereader.go reads the rows of a table, and excerpt.go limits how many. columnprofile.go
+// turns the profile of a column into the Column of column.go, with type.go for its type, and stats.go and histogram.go
+// for its distribution. sparse.go profiles sparse rows, and vectors.go marks the columns that were lists. label.go
+// guesses the label, classes.go tells its classes apart, and leak.go finds columns that give it away. quantities.go and
+// ids.go tell quantities, row numbers and useful ids apart. print.go and page.go render a Survey, with the formats of
+// humanize.go.
 //
 // # Drafting
 //
 // Survey.Draft (draft.go) drafts a job for review, and Survey.DraftFor (request.go) one that package runner trains at
 // once. Both fill in a jobDraft, which holds the decisions:
 //
-//   - The roles of the columns: roles.go, and partitionkeys.go for the keys of directories. draftfeature.go makes a
-//     feature of each column, and draftread.go samples its notation.
+//   - The roles of the columns: roles.go. draftfeature.go makes a feature of each column, and
+//     draftread.go samples its notation.
 //   - The task: task.go and labelmeans.go decide between classes and quantities. events.go recognizes a log of events,
 //     for a recommender. decomposition.go and rank.go draft a job without labels. A modelCheck (modelcheck.go, glm.go)
 //     fits small models to choose the loss and the transforms of numbers.

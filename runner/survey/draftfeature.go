@@ -40,8 +40,6 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 	case d.ratings != nil && (c == d.ratings.user || c == d.ratings.item): // categories, whatever they look like
 	case c.isUnreadable(), c.Type == Unread:
 		return "", c.decision.Why
-	case c.Type == Empty && d.survey.IsSample():
-		return "", "it is missing in every sampled row, and --all-rows would look at the others"
 	case c.Type == Empty:
 		return "", "it is missing in every row"
 	case c.Distinct == 1 && c.Missing == 0 && !d.survey.IsSample(): // with missing values it would be an indicator

@@ -58,17 +58,39 @@ func (p Profiler) profileExcerpt(ctx context.Context, source datashard.Source,
 	if err := p.setLabel(ctx, s, options); err != nil {
 		return nil, err
 	}
-	if s.mayHideClass(p.Given) && !p.confirmsTwoClasses(ctx, s, options) {
+	if s.mayHideClass(p.Given) && !p.confirmsTwoClasses(ctx, s, options) || p.lacksValues(ctx, s, options) {
 		return nil, context.Cause(ctx)
 	}
 	s.seen = SampledColumns{}
 	for name := range d.Schema().Kinds() { // these include the columns that no job can read
 		s.seen[name] = true
 	}
-	for _, c := range s.Columns { // other constant columns than datetimes stay features
-		s.seen[c.Name] = c.Type != Empty && (c.Type != Time || c.Distinct > 1)
+	for _, c := range s.Columns {
+		s.seen[c.Name] = true
 	}
 	return s, nil
+}
+
+// lacksValues reports whether an excerpt has missed the values of a column that it would leave out: an empty one, or a
+// constant datetime. It reads these columns in all rows. After an error it returns true, and leaves the message to the
+// profile of all columns.
+func (p Profiler) lacksValues(ctx context.Context, s *Survey, options datashard.Options) bool {
+	isIdle := func(c *Column) bool { return c.Type == Empty || c.Type == Time && c.Distinct < 2 }
+	source := s.source
+	source.Select = nil
+	for i := range s.Columns {
+		if c := &s.Columns[i]; isIdle(c) && c.Name != "" && !c.typed.IsKey && source.GivenRead[c.Name] != "ignore" {
+			source.Select = append(source.Select, c.Name)
+		}
+	}
+	if source.Select == nil || p.Limit == testLimit || p.observe != nil { // those two choose no features
+		return false
+	}
+	progress := func(_ string, share float64) { p.Progress("looking for rare values", share) }
+	all, err := Profiler{Progress: progress}.Profile(ctx, source, options)
+	return err != nil || slices.ContainsFunc(source.Select, func(name string) bool {
+		return all.column(name) != nil && !isIdle(all.column(name))
+	})
 }
 
 // mayHideClass reports whether a draft would map two classes and also allow bad rows. Its job would then skip the rows
@@ -105,7 +127,7 @@ func (d *Draft) SampledColumns() SampledColumns {
 }
 
 // Warnings names the columns that the drafted job j has found in all rows, and has ignored only because the excerpt
-// lacked their values. decisions are those of its report.
+// lacked them, as it may a rare field of jsonl. decisions are those of its report.
 func (seen SampledColumns) Warnings(j *job.Job, decisions []coltype.Decision) []param.Warning {
 	var names []string
 	for _, d := range decisions {
@@ -119,8 +141,8 @@ func (seen SampledColumns) Warnings(j *job.Job, decisions []coltype.Decision) []
 	if most := 20; len(names) > most {
 		names = append(names[:most], "and "+plural(int64(len(names)-most), "other"))
 	}
-	return []param.Warning{param.Warningf("unsampled_columns", "the job was drafted from a sample in which these "+
-		"columns are missing or constant, so they are not features: %s. To use the values that other rows may have, "+
+	return []param.Warning{param.Warningf("unsampled_columns", "the job was drafted from a sample that lacks these "+
+		"columns, so they are not features: %s. To use the values that other rows may have, "+
 		"repeat the command with --all-rows --force", strings.Join(names, ", "))}
 }
 

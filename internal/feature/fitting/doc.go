@@ -7,8 +7,8 @@
 // inferred column types. If the statistics are not valid for them (see Fit.Settle), the rows are read again with those
 // types in the Spec. Fit.Finish then makes the Transform.
 //
-// datashard adds the rows, and internal/feature/datastats merges the Fits. Package cell parses single values, coltype
-// decides on column types, and stats has the mergeable statistics. A Plan is immutable and safe for concurrent use. A
+// datashard adds the rows, and internal/feature/datastats merges the Fits. Package cell parses single values, profile
+// describes the columns and decides on their types, and stats has the mergeable statistics. A Plan is immutable and safe for concurrent use. A
 // Fit and a [CategoryReducer] are not.
 //
 // # From a job to a Plan
@@ -19,7 +19,7 @@
 //
 // # Collecting statistics
 //
-//   - fit.go has the Fit, which passes each batch to its parts. distinct.go first counts the batch's distinct values.
+//   - fit.go has the Fit, which passes each batch to its parts.
 //     counted.go treats sample weights as repetitions, and heldout.go sets the rows aside that are not trained on.
 //   - labelfit.go has the part for the labels, [LabelFit]. labelstats.go counts them, labelspellings.go merges the
 //     spellings of a class, and exactlabels.go and recode.go are for labels that float32 cannot tell apart.
@@ -28,8 +28,10 @@
 //   - featurefit.go has the part for the features. auto.go and datetimeparts.go are for columns whose type is inferred.
 //     categories.go counts categories, and crosses.go their combinations.
 //   - terms.go, ids.go and largest.go are for text, for the ids of events, and for sparse rows.
-//   - infer.go decides the type of each column. likelytimes.go saves the second pass for datetimes, and markers.go
-//     finds texts such as #DIV/0! among numbers.
+//   - infer.go gives each column its type and notation. types.go has those that the job leaves open decided, and
+//     frozen.go does that for interrupted jobs of earlier releases. likelytimes.go saves the second pass for datetimes.
+//   - markers.go finds texts such as #DIV/0! among numbers, missingcodes.go numbers such as -999, and documents.go the
+//     columns of text.
 //
 // # Merging
 //
