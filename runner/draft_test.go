@@ -152,8 +152,17 @@ func TestDraftFromASample(t *testing.T) {
 		}))
 	}
 	writeWith("cat,0.5,7")
+	f.train(ofData("logistic").into("rare"))
+	f.equal("a column that the sample lacks is a feature", strings.Contains(read("rare/job.yaml"), "numeric: seldom"), true)
+	f.write("rows.jsonl", lines(`{"y":0,"a":1}`, 20_000, func(i int) string {
+		return fmt.Sprintf(`{"y":%d,"a":%.4f%s}`, r.IntN(2), r.Float64(), map[bool]string{true: `,"seldom":7`}[i == 10_010])
+	}))
+	ofLines := ofData("logistic").into("lines")
+	ofLines.Path = "rows.jsonl"
 	isUnsampled := func(w param.Warning) bool { return w.Code == "unsampled_columns" }
-	f.equal("the warning", slices.ContainsFunc(f.train(ofData("logistic")).Report.Warnings, isUnsampled), true)
+	f.equal("the warning", slices.ContainsFunc(f.train(ofLines).Report.Warnings, isUnsampled), true)
+	writeWith("cat,0.5,")
+	f.train(ofData("logistic"))
 	status := &parleyv1.JobStatus{Phase: "failed", Cause: "bad", Spec: []byte(read("runs/rows/job.json"))}
 	f.equal("the cause before training", CauseOf(status), "bad"+allRowsHint)
 	status.Round = 1
