@@ -18,10 +18,11 @@ type Findings struct {
 // ChangeFeatures reports whether the features must be fitted again for f.
 func (f *Findings) ChangeFeatures() bool { return f.MissingCodes != nil || f.Texts != nil }
 
-// Text returns data.text of the job, or what stands for it if the fit has found documents. It is nil without text.
-func (p *Plan) Text() *job.Text {
-	if f := p.Train.Findings; p.Job.Data.Text == nil && f != nil && f.Texts != nil {
-		return job.InferredText(f.Texts, p.Train.Rows)
+// Text returns data.text of the job that trains on m, or what stands for it if the fit has found documents. It is nil
+// without text.
+func (m *Manifest) Text(j *job.Job) *job.Text {
+	if f := m.Findings; j.Data.Text == nil && f != nil && f.Texts != nil {
+		return job.InferredText(f.Texts, m.Rows)
 	}
-	return p.Job.Data.Text
+	return j.Data.Text
 }

@@ -18,7 +18,7 @@ func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
 	s := &networkSearch{job: *p.Job, open: *p.Job.Search, rows: p.TrainRows, keys: p.Keys, split: p.Train.Folds, scores: scores}
 	s.job.Search, s.fixedFolds = nil, p.Train.HasFolds()
 	s.job.AutoRounds = false
-	s.hasText = p.Text() != nil
+	s.hasText = p.Train.Text(p.Job) != nil
 	decisions := s.setSteps()
 	if s.rows > kind.FewNetworkRows {
 		decisions = append(decisions, saveTraffic(&s.job, p)...)

@@ -173,6 +173,9 @@ func (cf *columnFit) hasNumericLabel() bool {
 // categoryStatsOf describes the values of an inferred column as categories.
 func (f *Fit) categoryStatsOf(column, auto int) coltype.CategoryStats {
 	n := f.features.auto[auto].categoryStats()
+	if !f.plan.config.Rules.IsFrozen() {
+		n = f.textsOf(column, &f.features.auto[auto])
+	}
 	// Bytes and Words are weighted by the row counts and the profile is not, so the two cannot be compared.
 	if f.plan.spec.Counted {
 		n.Bytes, n.Words = 0, 0

@@ -95,7 +95,8 @@ func (f *Fit) whyNotForTrees(name string) string {
 	switch n, values := f.categoryStatsOf(column, auto), f.columns.Columns[column].Values(); {
 	case f.features.auto[auto].values.full:
 		return "it has too many distinct values for trees: to use it, train a linear model or fm with data.hash"
-	case coltype.IsText(n, values) && 2*n.Distinct > values:
+	case coltype.IsText(n, values) && 2*n.Distinct > values &&
+		(f.plan.config.Rules.IsFrozen() || coltype.HardlyRecur(n.Distinct, values)):
 		return fmt.Sprintf("its values are text documents, which trees cannot split: to use them, train a linear model with data.text={field: %s}", name)
 	}
 	return ""

@@ -73,11 +73,14 @@ func (c *Column) Infer() Type {
 	case isCategory && IsText(names, values):
 		t.Content = Documents
 	case isCategory && values >= MinValues && names.Distinct >= values && (c.Others > 0 || names.IDName),
-		isCategory && values >= 5*MinValues && 10*names.Distinct > 9*values:
+		isCategory && values >= 5*MinValues && HardlyRecur(names.Distinct, values):
 		t.Content = IDs
 	}
 	return t
 }
+
+// HardlyRecur reports whether so many of a column's values are distinct that they are of no use as categories.
+func HardlyRecur(distinct, values int64) bool { return 10*distinct > 9*values }
 
 // kind returns what counts of the file's type. Strings and numbers say no more than the same cells in csv.
 func (c *Column) kind() cell.Reading {

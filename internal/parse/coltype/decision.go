@@ -99,7 +99,7 @@ func (p *Profile) why(column string, kind, r cell.Reading, names CategoryStats) 
 		return cmp.Or(p.WhyOutliers(column), p.WhyCode(), p.whySerial(column))
 	case values == 0:
 		return ""
-	case values >= MinValues && 10*names.Distinct > 9*values && !IsText(names, values):
+	case values >= MinValues && HardlyRecur(names.Distinct, values) && !IsText(names, values):
 		return fmt.Sprintf("nearly all values are unique, which does not generalize: exclude it with {ignore: %s}", column)
 	case (kind == cell.AsCategory || kind == cell.OfLevels) && p.Numbers == values:
 		return fmt.Sprintf("its type in the file is string or categorical, although all values are numbers: if it is numeric, set %s", set(cell.AsNumber))

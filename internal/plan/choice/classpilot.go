@@ -27,7 +27,7 @@ const (
 // noisy labels. It returns nil for a job that does not need it.
 func (s *Sample) ClassPilot(stats *scaling.Statistics) []byte {
 	j := *s.Job
-	x := &Problem{Statistics: stats, loss: j.Model.RowLoss(), TrainRows: float64(s.Train.Rows)}
+	x := &Problem{Statistics: stats, loss: j.Model.RowLoss(), TrainRows: float64(s.Train.Rows), Text: s.Train.Text(&j)}
 	x.width = float64(len(s.Labels))
 	x.keys = float64(stats.Used+1) * x.width
 	if j.Auto == nil || j.Auto.Given && !(j.Auto.Rate && j.Optimizer.Kind == "adagrad") || j.IsStream() ||

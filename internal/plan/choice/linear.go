@@ -45,7 +45,7 @@ type Problem struct {
 	loss      objective.Loss
 	shares    []float64 // of the classes
 	TrainRows float64
-	Text      *job.Text // see plan.Plan.Text
+	Text      *job.Text // see plan.Manifest.Text
 	keys      float64   // of the columns that the data has, and the biases
 	width     float64
 	folds     *plan.Folds // of data.split, or nil
@@ -55,7 +55,7 @@ type Problem struct {
 // NewProblem describes a plan.
 func NewProblem(p *plan.Plan) *Problem {
 	x := &Problem{Statistics: p.Train.Statistics, loss: p.Job.Model.RowLoss(), TrainRows: float64(p.TrainRows),
-		width: float64(p.Width), folds: p.Train.Folds, scaling: p.Scaling, Text: p.Text()}
+		width: float64(p.Width), folds: p.Train.Folds, scaling: p.Scaling, Text: p.Train.Text(p.Job)}
 	if x.Statistics == nil { // no row has a weight, which fails the job later
 		x.Statistics = &scaling.Statistics{Effective: 1, Rate: 1, Dispersion: 1, LabelMean: 1, Used: p.Train.Columns, Classes: make([]float64, len(p.Train.Labels))}
 	}

@@ -75,7 +75,7 @@ func loadNanos(p *plan.Plan) float64 {
 	return ofTable / epochs
 }
 
-func isRawText(p *plan.Plan) bool { return p.Text() != nil && !p.Train.Sparse }
+func isRawText(p *plan.Plan) bool { return p.Train.Text(p.Job) != nil && !p.Train.Sparse }
 
 // Values estimates the nonzeros of the training rows, plus the fixed cost of each row in that unit. Only placement may
 // depend on it, since some formats count their nonzeros and others do not.
