@@ -103,8 +103,11 @@ func (s *Schema) Wide() vectorcell.WideColumns { return s.unpacked.Wide }
 // Tags returns the columns that have lists of strings.
 func (s *Schema) Tags() []string { return s.unpacked.Tags }
 
-// Commas reports whether the cells of the files are separated by commas.
-func (s *Schema) Commas() bool { return s.separator == ',' }
+// Commas reports whether 1,234 is read as in a file whose cells are separated by commas. That is also so in the formats
+// without a separator, so that the same cells give the same numbers.
+func (s *Schema) Commas() bool {
+	return s.separator == ',' || !job.IsDelimited(s.listing.format.Name) && !s.policy.Rules().IsFrozen()
+}
 
 // PartitionKeys returns the columns that come from the names of directories, or nil. They are the last ones.
 func (s *Schema) PartitionKeys() []string {

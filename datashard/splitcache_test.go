@@ -186,7 +186,7 @@ func TestSplitCacheFaults(t *testing.T) {
 	c.check("after a full disk", c.open(s), true)
 	c.damage()
 	c.check("damage before the job", c.open(s), true)
-	if c.Stats().Damaged != 1 {
+	if c.Stats().Damaged != 2 { // the rows, and what their strings hold
 		t.Errorf("the counters are %+v", c.Stats())
 	}
 	first, second := c.open(s), c.open(s)

@@ -44,8 +44,8 @@ func TestTreesValidateOnTheLatestRowsIfTheyAreForLaterOnes(t *testing.T) {
 		{[]string{numbered}, ""},
 	} {
 		f.train(ofJob(c.keys...).forced())
-		_, column, _ := strings.Cut(read("out/events.jsonl"), "the latest rows by column ")
-		column, _, _ = strings.Cut(column, " ")
+		_, column, _ := strings.Cut(read("out/events.jsonl"), "data.split.time: ")
+		column, _, _ = strings.Cut(column, ":")
 		f.equal(fmt.Sprint("the column for ", c.keys), column, c.column)
 	}
 }

@@ -65,6 +65,9 @@ type Config struct {
 	Read map[string]cell.Reading `json:"read,omitempty"`
 	// Rare lists, sorted, the JSON fields that most training rows lack. Other data may lack them altogether.
 	Rare []string `json:"rare,omitempty"`
+	// Unused lists, sorted, the ids, row numbers and partition keys that inference has left out. A warm start leaves them
+	// out too, since its few rows may not show what they are.
+	Unused []string `json:"unused,omitempty"`
 	// Zones lists, for each datetime column, the time zones that are consistent with the UTC offsets in the training
 	// data. A datetime whose offset fits none of them is converted to the first.
 	Zones map[string][]string `json:"zones,omitempty"`

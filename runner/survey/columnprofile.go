@@ -18,6 +18,7 @@ import (
 // countedColumn is the profile of a column, with its type.
 type countedColumn struct {
 	*profile.TypedColumn
+	index    int // in the profile
 	details  *profile.Details
 	sample   *profile.Sample
 	values   []profile.Value // the distinct ones that were counted
@@ -25,11 +26,11 @@ type countedColumn struct {
 	about    bool            // distinct is an estimate, and so are the counts of values
 }
 
-// newCountedColumn completes c with its profile in t, and infers its type. rows is the number of profiled rows.
-func newCountedColumn(t *profile.Table, typed *profile.TypedColumn, rows int64) *countedColumn {
-	c := &countedColumn{TypedColumn: typed, details: &t.Details[typed.Position], sample: t.Sample}
+// newCountedColumn completes typed with its profile at an index of t, and infers its type. rows is the number of profiled rows.
+func newCountedColumn(t *profile.Table, index int, typed *profile.TypedColumn, rows int64) *countedColumn {
+	c := &countedColumn{TypedColumn: typed, index: index, details: &t.Details[index], sample: t.Sample}
 	counts := &c.details.Values
-	c.Profile, c.values = &t.Columns[c.Position], counts.List()
+	c.Profile, c.values = &t.Columns[c.index], counts.List()
 	for _, v := range c.values {
 		if !v.IsNumber {
 			c.Texts.Add([]byte(v.Text), v.Size, v.Rows)
@@ -51,12 +52,12 @@ func newCountedColumn(t *profile.Table, typed *profile.TypedColumn, rows int64) 
 
 // column returns the statistics of the column under its type.
 func (c *countedColumn) column() Column {
-	out := Column{Name: c.Name, typed: c.TypedColumn, position: c.Position, reading: c.Reading, Top: []ValueCount{},
+	out := Column{Name: c.Name, typed: c.TypedColumn, position: c.index, reading: c.Reading, Top: []ValueCount{},
 		Values: c.Values() + c.SpelledMissing(), Missing: c.Missing}
 	all := buffer.Sequence[int](len(c.sample.Positions()))
 	if c.Kind.IsUnread() {
 		out.Type = Unread
-		out.setSample(c.sample.Column(c.Position, all, cell.Undecided))
+		out.setSample(c.sample.Column(c.index, all, cell.Undecided))
 		out.decision = coltype.UnsupportedColumn(c.Name, c.Kind, out.Values+out.Missing)
 		return out
 	}
@@ -64,7 +65,7 @@ func (c *countedColumn) column() Column {
 	if c.Reading.IsNumber() || c.Reading.IsTime() || c.Values() == 0 { // the last if all cells are NA or the like
 		values = c.withoutMissing(&out)
 	}
-	out.setSample(c.sample.Column(c.Position, all, out.reading))
+	out.setSample(c.sample.Column(c.index, all, out.reading))
 	out.Distinct, out.About = c.distinct-int64(len(c.values)-len(values)), c.about
 	if c.Scale <= 1 {
 		out.Distinct = min(out.Distinct, out.Values)

@@ -31,7 +31,7 @@ func columnOf(cells table.Column, room int, scale float64) Column {
 		in.Start(&b, &binding)
 		t.Add(&in, func(row int) int64 { return int64(some[row]) })
 	}
-	return newCountedColumn(t, &profile.TypedColumn{Column: coltype.Column{Name: "x", Scale: scale}}, int64(rows)).column()
+	return newCountedColumn(t, 0, &profile.TypedColumn{Column: coltype.Column{Name: "x", Scale: scale}}, int64(rows)).column()
 }
 
 func textColumn(rows int, cell func(row int) any) (c table.Column) {

@@ -145,7 +145,7 @@ func (s *sparseAccumulator) finish(m *plan.Manifest) *SparseStats {
 	out.Columns = max(out.Columns, m.Columns)
 	column := func(i int) Column {
 		typed := &profile.TypedColumn{Column: coltype.Column{Name: s.binding.Names[i], Position: i}}
-		return newCountedColumn(s.profile, typed, m.Rows).column()
+		return newCountedColumn(s.profile, i, typed, m.Rows).column()
 	}
 	out.Labels, out.PerRow = column(0), column(1)
 	if out.Nonzeros == 0 {

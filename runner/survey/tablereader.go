@@ -204,7 +204,10 @@ func (r *tableReader) describe(ctx context.Context, t *profile.Table) error {
 		c.IsKey = slices.Contains(schema.PartitionKeys(), name)
 		c.Column = coltype.Column{Name: name, Position: i, Kind: r.kinds[i], Scale: s.scale,
 			IsLabel: t.Details[i].Values.IsLabel, IsQuantity: schema.VectorLength(table.VectorOf(name)) > 0}
-		counted[i] = newCountedColumn(t, c, s.Rows)
+		if label, given := s.positions[r.profiler.Label]; given && r.profiler.Label != "" && label < i {
+			c.Position--
+		}
+		counted[i] = newCountedColumn(t, i, c, s.Rows)
 	})
 	if err := r.readFormatted(ctx, t); err != nil {
 		return err

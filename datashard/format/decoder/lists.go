@@ -83,11 +83,13 @@ func (d *Decoder) measureStrings(ctx context.Context, fields []columnar.Field) (
 	d.measuring.Lock()
 	defer d.measuring.Unlock()
 	for i := 0; i < len(d.Files) && d.inStrings.Lengths == nil; i++ {
-		measure := func(c columnar.Source) (err error) {
-			d.inStrings, err = d.Policy.MeasureTyped(ctx, c, d.Policy.MayBeVector)
+		var found struct{ Lengths, Widths map[string]int } // both stay nil if the file has no rows
+		measure := func(c columnar.Source) error {
+			vectors, err := d.Policy.MeasureTyped(ctx, c, d.Policy.MayBeVector)
+			found.Lengths, found.Widths = vectors.Lengths, vectors.Widths
 			return err
 		}
-		empty, err := d.convertOnce(conversion{id: plan.SplitID{File: i}, index: &d.inStrings,
+		empty, err := d.convertOnce(conversion{id: plan.SplitID{File: i}, index: &found,
 			settings: []any{"strings", d.Policy.MeasureKey(wanted)},
 			write:    func(*bufio.Writer) error { return d.readTyped(ctx, d.Files[i], measure) }})
 		if err != nil {
@@ -96,6 +98,7 @@ func (d *Decoder) measureStrings(ctx context.Context, fields []columnar.Field) (
 		if err := empty.Close(); err != nil {
 			return vectorcell.TextVectors{}, err
 		}
+		d.inStrings = vectorcell.TextVectors{Lengths: found.Lengths, Widths: found.Widths}
 	}
 	return d.inStrings, nil
 }

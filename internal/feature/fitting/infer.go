@@ -270,6 +270,9 @@ func (f *Fit) Decisions() (all []coltype.Decision) {
 			continue
 		}
 		cells := f.columns.Columns[i]
+		if f.plan.spec.Given[name] == cell.AsNumber { // it has no codes
+			cells.Tails = stats.Tails{}
+		}
 		// Leave out the notes on outliers and on text. These models keep outliers, and Revised reports text columns.
 		if f.plan.spec.Trees || f.events != nil {
 			cells.Magnitudes, names.Words = stats.MagnitudeHistogram{}, 0
@@ -302,6 +305,9 @@ func (f *Fit) Decisions() (all []coltype.Decision) {
 func (f *Fit) whyFound(name string) string {
 	if codes := f.plan.config.MissingCodes[name]; codes != nil {
 		return whyCodes(name, codes)
+	}
+	if slices.Contains(f.plan.config.Unused, name) {
+		return "the model of model.init leaves it out"
 	}
 	return f.Findings().Reasons[name]
 }

@@ -1,6 +1,7 @@
 package fitting
 
 import (
+	"maps"
 	"slices"
 
 	"parley/internal/feature"
@@ -31,9 +32,15 @@ func (p *Plan) isOpen(name string) bool {
 func (p *Plan) examinesIntegers() []bool {
 	all := make([]bool, len(p.names))
 	for i, name := range p.names {
-		all[i] = p.isOpen(name) && !p.isElement(name) && coltype.ExaminesIntegers(name, p.want[i])
+		all[i] = p.isOpen(name) && !p.isElement(name) && coltype.ExaminesIntegers(name, p.positionOf(i))
 	}
 	return all
+}
+
+// positionOf returns coltype.Column.Position of a column of a batch.
+func (p *Plan) positionOf(column int) int {
+	label := p.index.Of(p.config.LabelColumn())
+	return p.want[column] - int(bit(0 <= label && label < column))
 }
 
 // newSample returns an empty sample if some decision may need one, and otherwise nil.
@@ -103,7 +110,7 @@ func (f *Fit) typed() *profile.Typed {
 	for i, name := range p.names {
 		c := profile.TypedColumn{IsInput: p.auto.Has(name), IsOpen: p.isOpen(name)}
 		c.IsKey = slices.Contains(p.spec.PartitionKeys, name)
-		c.Column = coltype.Column{Profile: &f.columns.Columns[i], Name: name, Position: p.want[i],
+		c.Column = coltype.Column{Profile: &f.columns.Columns[i], Name: name, Position: p.positionOf(i),
 			Kind: p.spec.Kinds[name], IsLabel: i == t.Label}
 		c.Reading = p.config.Read[name]
 		if c.IsOpen {
@@ -142,6 +149,7 @@ func (f *Fit) textsOf(column int, a *inferredColumnStats) coltype.CategoryStats 
 func (f *Fit) keepNeeded(t *profile.Typed, unused map[string]string, hasText bool) {
 	spec := &f.plan.spec
 	isLeft := hasText || len(f.plan.config.Features) > 0 || f.plan.terms != nil
+	hasTimes := false
 	for _, c := range t.Columns {
 		switch isID := c.Content == coltype.IDs; {
 		case c.IsKey:
@@ -150,11 +158,26 @@ func (f *Fit) keepNeeded(t *profile.Typed, unused map[string]string, hasText boo
 			spec.Decomposition != nil && unused[c.Name] == coltype.WhyConstant: // each column has a place in the factors
 			delete(unused, c.Name)
 		}
-		isLeft = isLeft || c.IsInput && c.Reading != cell.AsIgnored && unused[c.Name] == ""
+		if c.IsInput && c.Reading != cell.AsIgnored && unused[c.Name] == "" {
+			hasTimes = hasTimes || c.Reading.IsTime()
+			isLeft = isLeft || !c.Reading.IsTime()
+		}
 	}
-	if !isLeft {
-		clear(unused)
+	if !isLeft { // a short period gives no feature, but a long one is better than ids
+		maps.DeleteFunc(unused, func(_, why string) bool { return !hasTimes || why == coltype.WhyConstant })
 	}
+}
+
+// unusedColumns returns feature.Config.Unused. A constant column is not among them, since later rows may differ.
+func (f *Fit) unusedColumns() []string {
+	names := slices.Clone(f.plan.config.Unused)
+	for name, why := range f.Findings().Reasons {
+		if why != coltype.WhyConstant && f.reading(name) == cell.AsIgnored {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // Doubts warns of the columns whose looks the label contradicts.

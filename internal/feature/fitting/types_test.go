@@ -10,6 +10,7 @@ import (
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/parse/cell"
+	"parley/internal/process/panics"
 )
 
 // openTable has 400 rows of a column, of a number z, and of the label y. label gets the row and its z.
@@ -58,6 +59,7 @@ func TestTypesOfOpenColumns(t *testing.T) {
 		{"seq", "", counter, ofZ, cell.AsIgnored},
 		{"seq", "", counter, sorted, cell.AsIgnored},
 		{"dose", "", counter, rising, cell.AsNumber},
+		{"day_of_year", "", func(row int) any { return row * 37 % 499 }, ofZ, cell.AsNumber},
 		{"id", "", counter, rising, cell.AsIgnored},
 	} {
 		d := openTable(c.name, c.cell, c.label)
@@ -162,5 +164,17 @@ func TestDocumentsBecomeWords(t *testing.T) {
 	s.Read = map[string]cell.Reading{"review": cell.AsCategory}
 	if _, tr := d.twoPasses(t, s); slices.Contains(tr.Layout().Names(), "good") {
 		t.Error("data.read does not keep the category")
+	}
+}
+
+func TestWarmStartLeavesOutTheSameIDs(t *testing.T) {
+	d := openTable("id", func(row int) any { return row + 1 }, func(_ int, z float64) float64 { return z })
+	s := Spec{Rules: feature.Rules, Label: &job.Label{Column: "y"}}
+	_, tr := d.twoPasses(t, s)
+	d.rows = d.rows[100:110]
+	for range 2 {
+		s.Earlier = panics.Must((&feature.WarmStartModel{Transform: tr}).Pack())
+		_, tr = d.twoPasses(t, s)
+		same(t, tr.Layout().Names(), []string{"z"})
 	}
 }

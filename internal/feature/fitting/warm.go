@@ -75,6 +75,11 @@ func (c *planCompiler) warmStart() {
 	}
 	linkBins(r)
 	r.Read, r.Zones = c.withStyles(earlier.Config.Read), c.earlierZones(&earlier.Config)
+	for _, name := range earlier.Config.Unused {
+		if slices.Contains(r.Auto, name) && c.spec.Given[name] == cell.Undecided {
+			r.Read, r.Unused = with(maps.Clone(r.Read), name, cell.AsIgnored), append(r.Unused, name)
+		}
+	}
 	r.MissingCodes = maps.Clone(r.MissingCodes)
 	for name, codes := range earlier.Config.MissingCodes {
 		if r.IsNumeric(name) {

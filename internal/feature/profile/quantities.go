@@ -123,11 +123,14 @@ func (o *orderTest) isQuantity(column int) bool {
 	if slices.ContainsFunc(values.Texts, func(text string) bool { return coltype.IsMarker([]byte(text)) }) {
 		return o.alone.IsPromising(order) && order.Gain > overMarked*exact.Gain
 	}
-	leastGain := idGain
-	if c := &o.table.Columns[column]; c.NamesRows(c.Type) {
-		leastGain = rowGain
+	leastGain, leastAlone := idGain, idGain
+	switch c := &o.table.Columns[column]; {
+	case c.NamesRows(c.Type):
+		leastGain, leastAlone = rowGain, rowGain
+	case c.Reading == cell.AsNumber: // it only looks like row numbers, and other columns may hide its effect
+		leastAlone = 0
 	}
-	if order.Gain < max(leastGain, overCodes*exact.Gain) || !o.alone.IsPromising(order) || o.isSortedBy(values.Numbers) {
+	if order.Gain < max(leastAlone, overCodes*exact.Gain) || !o.alone.IsPromising(order) || o.isSortedBy(values.Numbers) {
 		return false
 	}
 	beside := o.besideOthers(column)

@@ -129,10 +129,15 @@ func (p *Profile) SuspectedMissingCodes() (values string, rows int64) {
 
 // WhyCode describes the likely missing value codes of a column, or returns "".
 func (p *Profile) WhyCode() string {
-	if values, _ := p.SuspectedMissingCodes(); values != "" {
-		return fmt.Sprintf("%s may be a missing value code: if so, set data.missing=[%s]", values, values)
+	switch values, _ := p.SuspectedMissingCodes(); {
+	case values == "":
+		return ""
+	case p.UsualMissingCodes() != nil:
+		return fmt.Sprintf("%s looks like a missing value code, and most models take it for one: data.missing=[%[1]s] "+
+			"declares it for all", values)
+	default:
+		return fmt.Sprintf("%s may be a missing value code: if so, set data.missing=[%[1]s]", values)
 	}
-	return ""
 }
 
 // excelEpoch is day 0 of Excel's serial dates, for dates from March 1900 on.

@@ -11,7 +11,7 @@ import (
 type Column struct {
 	*Profile
 	Name     string
-	Position int          // in its table
+	Position int          // among the columns of its table, of which the label does not count
 	Kind     cell.Reading // the type in the schema of a typed file, or Undecided
 	// Texts describes the cells that are neither empty nor plain numbers. It is zero if they were not counted, as under
 	// hashing.

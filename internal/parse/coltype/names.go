@@ -124,7 +124,10 @@ var (
 
 func isRowName(name string) bool    { return rowName.MatchString(PlainName(name)) }
 func mayBeRowName(name string) bool { return possibleRowName.MatchString(name) }
-func isPeriodName(name string) bool { return periodName.MatchString(PlainName(name)) }
+
+func isPeriodName(name string) bool {
+	return periodName.MatchString(PlainName(name)) || slices.ContainsFunc(NameWords(name), periodName.MatchString)
+}
 
 // IsTimeName reports whether a column's name suggests that its numbers are Unix times.
 func IsTimeName(name string) bool { return timeName.MatchString(name) }

@@ -129,7 +129,7 @@ func (s *setup) complete(j *job.Job) []choice.Decision {
 		why = fmt.Sprintf("the default for the %d rows of that search", s.Reused.Rows)
 		trees = choice.Reuse("model.trees", s.Trees, s.Reused)
 	}
-	return slices.DeleteFunc([]choice.Decision{
+	all := slices.DeleteFunc([]choice.Decision{
 		trees,
 		choice.Decide("model.leaves", s.Leaves, why),
 		choice.Decide("model.min_rows", m.MinRows, why),
@@ -139,6 +139,11 @@ func (s *setup) complete(j *job.Job) []choice.Decision {
 		choice.Decide("model.l2", m.L2, "the default for this loss and these row weights"),
 		choice.Decide("optimizer.rate", s.Rate, why),
 	}, func(d choice.Decision) bool { return !isAuto(j, d.Key) })
+	if s.Timeline != nil {
+		all = append(all, choice.Decide("data.split.time", s.Timeline.Column, "the rows are dated, so the trees are "+
+			"chosen for later ones: to predict rows of the same period, set data.split=random"))
+	}
+	return all
 }
 
 func (s *setup) describeStop(j *job.Job) string {
@@ -148,9 +153,7 @@ func (s *setup) describeStop(j *job.Job) string {
 	case j.Run.Stop != nil:
 		return "run.stop chooses the number"
 	case s.Timeline != nil:
-		return fmt.Sprintf("validation on the latest rows by column %s chooses the number, as for a forecast, and the "+
-			"model is fitted to all training rows; to predict rows of the same period, set data.split=random",
-			s.Timeline.Column)
+		return "validation on the latest rows chooses the number, and the model is fitted to all training rows"
 	case s.Folds[0] != 0:
 		return fmt.Sprintf("%.2g%% of the training rows choose the number, and are not fitted; set it to fit all rows", 100*s.FoldShare/param.Parts)
 	}
