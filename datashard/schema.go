@@ -80,7 +80,7 @@ func (s *Schema) allKinds() map[string]string {
 	return all
 }
 
-// KindsWithLevels is Kinds, in which the columns of pandas' categorical dtype have the kind cell.OfLevels.
+// KindsWithLevels is Kinds, in which the columns that the files mark as categorical have the kind cell.OfLevels.
 func (s *Schema) KindsWithLevels() map[string]string {
 	if len(s.unpacked.Categorical) == 0 || s.policy.Options().UnmarkedLevels {
 		return s.kinds

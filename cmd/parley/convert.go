@@ -50,9 +50,9 @@ writes them to DST (a file or an s3:// URL). The extension of DST selects the fo
 plus the labels).
 
 Arrow and Parquet files preserve the column types (numeric, date, datetime, boolean and string), so
-training on the new file gives the same model. In csv, tsv and jsonl files the types are inferred
-again when they are read: a categorical column whose values are all digits becomes numeric, which
-changes the model. To keep it categorical, set data.read in the job, as in {zip: category}.
+training on the new file gives the same model. csv, tsv and jsonl files cannot mark a column as
+categorical: if its values are all digits, it may become numeric, which changes the model. To keep
+it categorical, set data.read in the job, as in {grade: category}.
 
 Nested fields and numeric arrays of jsonl become columns, as in training. libsvm, vw, uci-bow and
 idx data keep their column indices; in csv, tsv and jsonl the columns are named c0, c1 and so on.

@@ -30,7 +30,7 @@ func (c *conversion) columns(ctx context.Context) ([]outputColumn, error) {
 	for i, name := range names {
 		all[i].finish()
 		columns[i] = all[i].decide(name, cell.Reading(schema.Kinds()[name]), schema.Types()[name])
-		columns[i].field.Categorical = schema.IsCategorical(name) && columns[i].field.IsNumber()
+		columns[i].field.Categorical = schema.IsCategorical(name)
 		if zone := schema.Zone(name); isLocal(zone) {
 			columns[i].zone = zone
 		}

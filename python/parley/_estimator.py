@@ -156,16 +156,20 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
         names = {f"{section}.{name}": name for section in ("data", "model", "run") for name in self._get_param_names()}
         return names | {"run.seed": "random_state", "model.topics": "n_components", "data.text.field": "text"}
 
-    def _detect_text(self, keys: dict[str, Any]) -> None:
-        """Use a table's columns of documents as text, unless the job says what its features are."""
+    def _documents(self, keys: Mapping[str, Any]) -> list[str]:
+        """Return a table's columns of documents, or none if the job says what its features are."""
         chosen = ("data.text", "data.text.field", "data.features", "model.inference", "model.init")
-        if self.text is not None or not self._contents or any(keys.get(key) for key in chosen):
-            return
+        if not self._contents or any(keys.get(key) for key in chosen):
+            return []
         if keys.get("model.kind") in ("gbdt", None):  # Trees take no text, and a draft finds it by itself.
-            return
+            return []
         split = nest(keys)["data"].get("split")
         taken = {*keys.get("data.read", ()), *(split.values() if isinstance(split, Mapping) else ())}
-        if found := text_columns(keys["data.train"], [name for name in self._contents if name not in taken]):
+        return text_columns(keys["data.train"], [name for name in self._contents if name not in taken])
+
+    def _name_documents(self, keys: dict[str, Any]) -> None:
+        """Complete data.text with the columns of documents, unless `text` has chosen."""
+        if self.text is None and (found := self._documents(keys)):
             keys["data.text.field"] = found
 
     def _train(self, keys: Mapping[str, Any], task: str | None = None) -> None:
@@ -278,7 +282,7 @@ def _with_key(section: Any, path: Sequence[str], value: Any) -> Any:
 def _is_surprising(decision: Mapping[str, Any], keys: Mapping[str, Any]) -> bool:
     """Report whether the command has a remark on a column that says more than its type or the job does."""
     name, table = decision.get("column"), keys.get("data.train")
-    if name is None or decision["as"] == "time" or name in keys.get("data.read", {}):
+    if name is None or decision["as"] in ("time", "text") or name in keys.get("data.read", {}):
         return False
     if decision.get("expected"):
         return False

@@ -256,7 +256,7 @@ class Supervised(Estimator):
             if unknown := [name for name in weights if name not in classes]:
                 raise InputError(f"class_weight: y has no class {unknown[0]!r}")
             keys["model.class_weight"] = {str(classes[name]): weight for name, weight in weights.items()}
-        self._detect_text(keys)
+        self._choose_text(keys)
         self._list_features(keys)
         task = "classification" if is_classifier(self) else "regression"
         self._train(keys, task if kind == AUTO else None)
@@ -374,6 +374,13 @@ class Supervised(Estimator):
             "run.epochs": self.epochs,
             "run.tolerance": self.tolerance,
         }
+
+    def _choose_text(self, keys: dict[str, Any]) -> None:
+        """Leave it to the job to find documents, unless they have settings of their own or `text=[]` rules them out."""
+        if any(key.startswith("data.text.") for key in keys):
+            self._name_documents(keys)
+        elif self.text is not None and (found := self._documents(keys)):
+            keys["data.read"] = {**keys.get("data.read", {}), **dict.fromkeys(found, "category")}
 
     def _list_features(self, keys: dict[str, Any]) -> None:
         """Set data.features where its default does not suit an estimator."""

@@ -284,13 +284,13 @@ def opened(to: Path | pa.NativeFile) -> Any:
 
 
 def _as_strings(column: pa.ChunkedArray) -> Any:
-    """Return a categorical column as text. Otherwise numeric categories would become a numeric feature."""
+    """Return a categorical column with strings as its categories. The command takes other values for what they are."""
     if len(column) == 1 and content_of(column) in ("text", "numbers", "bool"):  # Its dictionary may be large.
         return pa.array([_name(column[0].as_py())], pa.large_string())
     if content_of(column) in ("text", "times", "times with a zone"):
         return column
     chunks = [pa.array(map(_name, c.dictionary.to_pylist()), pa.large_string()).take(c.indices) for c in column.chunks]
-    return pa.chunked_array(chunks, pa.large_string())
+    return pa.chunked_array(chunks, pa.large_string()).dictionary_encode()
 
 
 def _name(category: object) -> str | None:

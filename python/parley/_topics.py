@@ -89,7 +89,7 @@ class TopicModel(ClassNamePrefixFeaturesOutMixin, TransformerMixin, Estimator): 
         else:
             source = self._begin(X, as_matrix=numbers)
         keys = self._job(source | own)
-        self._detect_text(keys)
+        self._name_documents(keys)
         if "data.text.field" not in keys:
             self._list_numbers(keys)
         if keys["model.kind"] == "lsi" and "model.init" not in keys and (self._contents or "data.train.path" in keys):

@@ -1,9 +1,12 @@
 """Rows reach the model as they were meant, or are refused."""
 
+import warnings
+
 import numpy as np
 import pandas as pd
 import polars as pl
 import pyarrow as pa
+import pyarrow.parquet as pq
 import pytest
 import scipy.sparse
 from numpy.testing import assert_allclose, assert_array_equal
@@ -50,6 +53,20 @@ def test_every_column_of_a_table_counts(homes):
         assert_array_equal(fitted.predict(X.to_numpy()), fitted.predict(X))
 
 
+@pytest.mark.parametrize("form", ["pandas", "arrow", "levels.parquet", "levels.arrow", "converted.parquet"])
+def test_categorical_digits_stay_categories(form, command):
+    grade = np.random.default_rng(0).choice(["1", "2", "3"], 300)
+    table = pa.table({"grade": pa.array(grade).dictionary_encode(), "y": 1.0 * (grade == "2")})
+    pq.write_table(table, "levels.parquet")
+    with pa.ipc.new_file("levels.arrow", table.schema) as writer:
+        writer.write_table(table)
+    command("data", "convert", "levels.arrow", "converted.parquet")
+    rows = {"pandas": table.to_pandas(), "arrow": table}.get(form, form)
+    with warnings.catch_warnings(action="ignore", category=ParleyWarning):  # A path gets a note on the digits.
+        fitted = Regressor().fit(rows, "y")
+    assert_allclose(fitted.predict(table.select(["grade"])), grade == "2", atol=0.01)
+
+
 def test_all_forms_of_a_table_give_the_same_bits(homes):
     X, y = homes[0].drop(columns="district"), homes[1]
     weight = np.arange(600) % 3
@@ -63,7 +80,7 @@ def test_all_forms_of_a_table_give_the_same_bits(homes):
         assert_array_equal(fitted.predict(X), wanted.predict("homes.parquet"))
 
 
-@pytest.mark.parametrize("names", [["label", "label_", "weight", "y", "user_id"], ["0", "1", "a,b", " c", "d;e 🙂"]])
+@pytest.mark.parametrize("names", [["label", "label_", "weight", "y", "prediction"], ["0", "1", "a,b", " c", "d;e 🙂"]])
 def test_names_of_columns_change_nothing(matrix, names):
     X, y, weight = (matrix[0] * 10).astype(int), matrix[1], np.arange(300) % 3
     odd, plain = pd.DataFrame(X, columns=names), pd.DataFrame(X, columns=list("abcde"))
@@ -109,8 +126,8 @@ def test_documents_beside_other_columns(homes):
     fitted = Regressor(text="body", data={"text": {"min_df": 2}}).fit(X[:500], y[:500])
     assert fitted.score(X[500:], y[500:]) > 0.99
     assert Regressor(data=fitted.data).fit(X[:500], y[:500]).model_.sha256 == fitted.model_.sha256
-    with pytest.warns(ParleyWarning, match="column body: .* documents"):
-        Regressor(text=[]).fit(X, y)
+    assert Regressor().fit(X[:500], y[:500]).score(X[500:], y[500:]) > 0.97
+    assert Regressor(text=[]).fit(X[:500], y[:500]).score(X[500:], y[500:]) < 0.95
 
 
 def test_several_columns_of_documents():

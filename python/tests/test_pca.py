@@ -101,7 +101,7 @@ def test_topics_name_the_columns_of_a_frame(frame, estimator):
 
 @pytest.mark.parametrize("estimator", [LSI, NMF, LDA])
 def test_warnings_of_the_job_are_issued(frame, estimator):
-    frame.loc[::10, "c"] = 9999
+    frame.loc[::10, "c"] = 12345
     frame.to_csv("rows.csv", index=False)
     with pytest.warns(ParleyWarning) as issued:
         estimator(2).fit("rows.csv")

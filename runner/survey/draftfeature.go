@@ -44,7 +44,8 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 		return "", "it is missing in every row"
 	case c.Distinct == 1 && c.Missing == 0 && !d.survey.IsSample(): // with missing values it would be an indicator
 		return "", fmt.Sprintf("it is constant, %s", quoted(short(c.Top[0].Text, 24)))
-	case d.variant != nil && c.Type == Text && !c.hasTags && !coltype.HardlyRecur(c.Distinct, c.Values): // recurring texts are categories
+	case d.variant != nil && c.Type == Text && !c.hasTags && !coltype.HardlyRecur(c.Distinct, c.Values):
+		// Recurring texts are categories.
 	case d.trees && c.Type == Text:
 		return "", "trees cannot split text"
 	case d.variant != nil && c.Type == Text && !d.choosesWords():

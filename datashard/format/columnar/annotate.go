@@ -1,7 +1,9 @@
 package columnar
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
@@ -36,6 +38,35 @@ func (f *File) applyPandasMetadata(pandas string) {
 		field.Index = slices.ContainsFunc(metadata.Index, func(name any) bool { return name == field.Name })
 		field.Categorical = field.Categorical || categorical[field.Name]
 		field.Period = period[field.Name]
+	}
+}
+
+// arrowFields returns the columns as an Arrow-based writer of Parquet had them, or nil if the metadata does not say.
+func arrowFields(metadata func(key string) (string, bool)) []Field {
+	text, ok := metadata("ARROW:schema")
+	message, err := base64.StdEncoding.DecodeString(text)
+	if !ok || err != nil {
+		return nil
+	}
+	f := &File{in: &inputFile{r: bytes.NewReader(message), size: int64(len(message))}}
+	if f.guard(func() error { return openArrow(f) }) != nil {
+		return nil
+	}
+	defer f.Close() // it has no rows
+	return f.schema.Fields
+}
+
+// markDictionaries sets Field.Dictionary for the strings of a Parquet file, which has no such type itself.
+func (f *File) markDictionaries(metadata func(key string) (string, bool)) {
+	if !slices.ContainsFunc(f.schema.Fields, func(c Field) bool { return c.Kind == table.Text }) {
+		return
+	}
+	isDictionary := map[string]bool{}
+	for _, c := range arrowFields(metadata) {
+		isDictionary[c.Name] = c.Dictionary
+	}
+	for i := range f.schema.Fields {
+		f.schema.Fields[i].Dictionary = isDictionary[f.schema.Fields[i].Name]
 	}
 }
 

@@ -39,7 +39,7 @@ func openArrow(f *File) error {
 		kind, ok := arrowKind(c.Type)
 		f.schema.Fields = append(f.schema.Fields,
 			Field{Name: c.Name, Kind: kind, Type: c.Type.String(), Unsupported: !ok, List: arrowListKind(c.Type),
-				IntegerElements: hasIntegerElements(c.Type)})
+				IntegerElements: hasIntegerElements(c.Type), Dictionary: c.Type.ID() == arrow.DICTIONARY})
 		f.bytes = append(f.bytes, isArrowBytes(c.Type))
 		types = append(types, arrowSparseType(c.Type))
 	}

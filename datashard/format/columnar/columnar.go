@@ -59,6 +59,8 @@ type Field struct {
 	Index bool
 	// Categorical columns had that dtype in pandas, whatever the type of their values.
 	Categorical bool
+	// Dictionary columns have Arrow's dictionary type, like R's factors and the categoricals of Polars.
+	Dictionary bool
 	// Period columns had that dtype in pandas, which stores the number of months or other periods since 1970.
 	Period bool
 	// List is set for a column that File.ReadLists can read.

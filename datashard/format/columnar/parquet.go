@@ -67,6 +67,7 @@ func openParquet(f *File) error {
 		f.rows += group.NumRows
 	}
 	f.markZones(s.meta.lookup)
+	f.markDictionaries(s.meta.lookup)
 	f.finish(types, s.meta.lookup)
 	f.finishWide()
 	return nil

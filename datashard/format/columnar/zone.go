@@ -1,8 +1,6 @@
 package columnar
 
 import (
-	"bytes"
-	"encoding/base64"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -46,8 +44,8 @@ func (f *File) markZones(metadata func(key string) (string, bool)) {
 	if text, ok := metadata("pandas"); ok {
 		pandasZones(zones, text)
 	}
-	if text, ok := metadata("ARROW:schema"); ok {
-		arrowZones(zones, text)
+	for _, c := range arrowFields(metadata) {
+		zones[c.Name] = c.Zone()
 	}
 	if text, ok := metadata(zonesKey); ok && json.Unmarshal([]byte(text), &zones) != nil {
 		return
@@ -71,20 +69,5 @@ func pandasZones(zones map[string]string, text string) {
 	}
 	for _, c := range said.Columns {
 		zones[c.Name] = c.Metadata.Timezone
-	}
-}
-
-func arrowZones(zones map[string]string, text string) {
-	message, err := base64.StdEncoding.DecodeString(text)
-	if err != nil {
-		return
-	}
-	f := &File{in: &inputFile{r: bytes.NewReader(message), size: int64(len(message))}}
-	if f.guard(func() error { return openArrow(f) }) != nil {
-		return
-	}
-	defer f.Close() // it has no rows
-	for _, c := range f.schema.Fields {
-		zones[c.Name] = c.Zone()
 	}
 }

@@ -32,7 +32,7 @@ type Unpacked struct {
 
 	Wide vectorcell.WideColumns `json:",omitzero"` // zero unless a wide vector gives the sparse rows
 
-	Categorical []string `json:",omitempty"` // columns that had pandas' categorical dtype
+	Categorical []string `json:",omitempty"` // columns that the file marks as categorical
 	Periods     []string `json:",omitempty"` // those that had a period dtype
 	Tags        []string `json:",omitempty"` // those with lists of strings
 }
@@ -69,6 +69,7 @@ func (hr *Reader) DescribeColumns(schema columnar.Schema) Unpacked {
 	u := Unpacked{Format: format.Typed.Name, Kinds: map[string]string{}, Types: map[string]string{},
 		Zones: map[string]string{}, Vectors: map[string]int{}}
 	cells := table.NewIndex(schema.Cells)
+	marksDictionaries := !hr.Policy.Rules().IsFrozen() || hr.Policy.Rules() == 0 // a conversion has no rules
 	for _, f := range schema.Fields {
 		u.Schema = append(u.Schema, f.Name)
 		u.Types[f.Name] = f.Type
@@ -82,7 +83,7 @@ func (hr *Reader) DescribeColumns(schema columnar.Schema) Unpacked {
 		if f.Categorical && columnar.KindOf(f) == cell.AsNumber && !hr.Policy.Options().NumericLevels {
 			u.Kinds[f.Name] = string(cell.AsCategory)
 		}
-		if f.Categorical {
+		if f.Categorical || f.Dictionary && f.Kind == table.Text && marksDictionaries {
 			u.Categorical = append(u.Categorical, f.Name)
 		}
 		if f.Vector {

@@ -27,8 +27,8 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // fingerprint is a hash of all that the meaning of a Fit depends on.
 func (p *Plan) fingerprint() uint64 {
 	// The plan always marshals, since Compile rejects NaN and infinity.
-	text := panics.Must(json.Marshal([]any{p.config, p.sparse, p.names, p.terms, p.limits, p.unique, p.config.Rules, p.spec.Kinds, p.spec.Commas, p.spec.Target,
-		p.spec.HoldsOut(), p.spec.LikelyTimes}))
+	text := panics.Must(json.Marshal([]any{p.config, p.sparse, p.names, p.terms, p.limits, p.unique,
+		p.config.Rules, p.spec.Kinds, p.spec.Commas, p.spec.Target, p.spec.HoldsOut(), p.spec.LikelyTimes}))
 	return murmur3.Sum64(append(text, strings.Join(p.spec.CaseVariants, "\x00")...))
 }
 

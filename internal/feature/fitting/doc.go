@@ -8,8 +8,8 @@
 // types in the Spec. Fit.Finish then makes the Transform.
 //
 // datashard adds the rows, and internal/feature/datastats merges the Fits. Package cell parses single values, profile
-// describes the columns and decides on their types, and stats has the mergeable statistics. A Plan is immutable and safe for concurrent use. A
-// Fit and a [CategoryReducer] are not.
+// describes the columns and decides on their types, and stats has the mergeable statistics. A Plan is immutable and
+// safe for concurrent use. A Fit and a [CategoryReducer] are not.
 //
 // # From a job to a Plan
 //

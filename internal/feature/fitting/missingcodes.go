@@ -91,8 +91,8 @@ func (f *Fit) MissingCodes() (all []param.Warning) {
 			more++
 			continue
 		}
-		message := fmt.Sprintf("column %s has %s in %d of %d rows, far from all other values: if that is a code for a missing value, set data.missing=[%s]",
-			name, values, rows, f.rows, values)
+		message := fmt.Sprintf("column %s has %s in %d of %d rows, far from all other values: if that is a code for a "+
+			"missing value, set data.missing=[%s]", name, values, rows, f.rows, values)
 		if i == f.binding.LabelAt || i == f.binding.WeightAt || i == f.binding.ExposureAt || i == f.binding.OffsetAt {
 			message += ", and data.quality.max_bad_rows to leave these rows out"
 		}

@@ -119,7 +119,8 @@ func (s *Screening) Crosses(singles []*Grouping, mostGroups int) (crosses []*Gro
 	extend := func(a *Grouping) {
 		for _, b := range singles {
 			columns := slices.Sorted(slices.Values(slices.Concat(a.Columns, b.Columns)))
-			if len(columns) > mostCrossParts || slices.Contains(a.Columns, b.Columns[0]) || slices.ContainsFunc(seen, func(c []string) bool { return slices.Equal(c, columns) }) {
+			isSeen := slices.ContainsFunc(seen, func(c []string) bool { return slices.Equal(c, columns) })
+			if isSeen || len(columns) > mostCrossParts || slices.Contains(a.Columns, b.Columns[0]) {
 				continue
 			}
 			seen = append(seen, columns)
@@ -166,11 +167,12 @@ func (s *Screening) cross(a, b *Grouping) *Grouping {
 // Words measures the words of short texts like a grouping. A row has several of them, so their means are added up. These
 // are means of the residuals, since the words would otherwise mostly repeat what the whole texts say as categories.
 func (s *Screening) Words(texts []string) *Grouping {
+	separates := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
 	g := new(Grouping)
 	for _, r := range s.residuals {
 		means, sums, counts := make([]float64, len(r)), map[string]float64{}, map[string]float64{}
 		for row, text := range texts {
-			words := strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
+			words := strings.FieldsFunc(strings.ToLower(text), separates)
 			for _, word := range words {
 				means[row] += sums[word] / (counts[word] + 5*smoothing)
 			}

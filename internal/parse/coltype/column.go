@@ -70,7 +70,7 @@ func (c *Column) Infer() Type {
 		t.Content = RowNumbers
 	case t.Reading == cell.AsNumber && c.hasOldRowNumbers():
 		t.Content = OldRowNumbers
-	case isCategory && IsText(names, values):
+	case isCategory && kind != cell.OfLevels && IsText(names, values):
 		t.Content = Documents
 	case isCategory && values >= MinValues && names.Distinct >= values && (c.Others > 0 || names.IDName),
 		isCategory && values >= 5*MinValues && HardlyRecur(names.Distinct, values):

@@ -204,6 +204,8 @@ class Problem:
         )
         if has("holdout", "split_time", "split_group"):
             data["holdout"] = 0.2
+            if has("split_time"):
+                data["refit"] = False  # The saved model is compared with the holdout's metrics.
         else:
             data["test"] = self.test_file
         if self.topic:
