@@ -76,7 +76,8 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, p Prof
 
 // readAll returns the merged parts of all rows, and counts the bad ones.
 func (r *tableReader) readAll(ctx context.Context) (*tablePart, error) {
-	s, p, all := r.survey, r.profiler, r.newPart()
+	s, p := r.survey, r.profiler
+	all := r.newPart()
 	err := r.eachPart(ctx, buffer.Sequence[int](len(r.names)), func() partReader {
 		part := r.newPart()
 		merge := func() {
@@ -168,7 +169,8 @@ func (r *tableReader) eachPart(ctx context.Context, want []int, begin func() par
 	parts := slices.Collect(slices.Chunk(r.loader.Manifest().Shards, shardsPerPart))
 	merged := buffer.Map(parts, func(plan.Shards) chan struct{} { return make(chan struct{}) })
 	return parallel.Try(ctx, len(parts), func(ctx context.Context, i int) error {
-		part, binding, in := begin(), r.config.Bind(names), new(profile.Counter)
+		part := begin()
+		binding, in := r.config.Bind(names), new(profile.Counter)
 		err := r.loader.TypedCells(ctx, parts[i], want, func(b *table.Batch, first int64) error {
 			if p.Given != nil && p.Given.Data.Unreadable != "refuse" && p.Label != "" { // as the drafted job will
 				b.MarkHeaders(names)

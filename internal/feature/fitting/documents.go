@@ -23,8 +23,8 @@ func (p *Plan) takesDocuments() bool {
 }
 
 // documents returns the open columns whose words become features. unused is the result of t.Unused.
-func (f *Fit) documents(t *profile.Typed, unused map[string]string) (columns []string) {
-	if !f.plan.takesDocuments() {
+func (p *Plan) documents(t *profile.Typed, unused map[string]string) (columns []string) {
+	if !p.takesDocuments() {
 		return nil
 	}
 	informs := false

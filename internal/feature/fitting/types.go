@@ -75,8 +75,8 @@ func (f *Fit) decide() *openTypes {
 		typed := f.typed()
 		typed.FindQuantities()
 		unused := typed.Unused()
-		o.findings.Texts = f.documents(typed, unused)
-		f.keepNeeded(typed, unused, o.findings.Texts != nil)
+		o.findings.Texts = f.plan.documents(typed, unused)
+		f.plan.keepNeeded(typed, unused, o.findings.Texts != nil)
 		for _, c := range typed.Columns {
 			if slices.Contains(o.findings.Texts, c.Name) {
 				c.Type = coltype.Type{}
@@ -146,9 +146,9 @@ func (f *Fit) textsOf(column int, a *inferredColumnStats) coltype.CategoryStats 
 }
 
 // keepNeeded removes the columns from unused that the job's other settings ask for, or all if no other feature is left.
-func (f *Fit) keepNeeded(t *profile.Typed, unused map[string]string, hasText bool) {
-	spec := &f.plan.spec
-	isLeft := hasText || len(f.plan.config.Features) > 0 || f.plan.terms != nil
+func (p *Plan) keepNeeded(t *profile.Typed, unused map[string]string, hasText bool) {
+	spec := &p.spec
+	isLeft := hasText || len(p.config.Features) > 0 || p.terms != nil
 	hasTimes := false
 	for _, c := range t.Columns {
 		switch isID := c.Content == coltype.IDs; {

@@ -53,13 +53,14 @@ var families = []family{
 
 // kindExceptions are the other places that may check for a kind, and why. One that is not needed is a fault.
 var kindExceptions = map[string]string{
-	"predict/export":                     "a foreign format holds certain kinds, each in its own way, and rejects the others",
-	"runner/survey":                      "it recommends a kind, and drafts a job for it",
-	"method/als/alstrain/hooks.go":       "als has model.rank too, which is 0 until it is chosen",
-	"method/als/alstrain/poorl2.go":      "als has model.rank too, which is 0 until it is chosen",
-	"internal/job/runrules.go":           "what earlier releases did for certain methods, which never changes",
-	"internal/job/foreignkeys.go":        "a key of another tool, such as alpha, has a different meaning for each kind",
-	"internal/feature/fitting/finish.go": "model.inference is an option of the features too: it drops their reference levels",
+	"predict/export":                        "a foreign format holds certain kinds, each in its own way, and rejects the others",
+	"runner/survey":                         "it recommends a kind, and drafts a job for it",
+	"method/als/alstrain/hooks.go":          "als has model.rank too, which is 0 until it is chosen",
+	"method/als/alstrain/poorl2.go":         "als has model.rank too, which is 0 until it is chosen",
+	"internal/job/runrules.go":              "what earlier releases did for certain methods, which never changes",
+	"internal/job/foreignkeys.go":           "a key of another tool, such as alpha, has a different meaning for each kind",
+	"internal/feature/fitting/documents.go": "model.inference is an option of the features too: it takes no words unasked",
+	"internal/feature/fitting/finish.go":    "model.inference is an option of the features too: it drops their reference levels",
 }
 
 // kindReaders lists the packages that are for one kind alone, whose files only the kind's own package can decode.
