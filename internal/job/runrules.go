@@ -5,7 +5,7 @@ import "parley/internal/job/kind"
 // RunRules is the version of this release's training rules: its arithmetic, its division of the work, and the messages
 // of a job. Raise it when any of these changes, and keep no code for the earlier version. Nodes of different versions
 // then never work on the same job, and interrupted jobs are migrated (docs/adr/0050-one-implementation.md).
-const RunRules = 18
+const RunRules = 19
 
 // Run.Rules never selects an algorithm. The methods below say only what the checkpoints of earlier versions mean: which
 // rows and features their parameters belong to, and in which units and layout they are stored. Version 1 is written as 0.
@@ -67,9 +67,9 @@ func (r *Run) TopicsNeedLabel() bool { return r.Rules < 12 }
 // from the data. A stream stores no such choices, so it must do without them for good.
 func (r *Run) HasFixedDefaults() bool { return r.Rules < 13 }
 
-// HasEarlierDefaults reports whether the job has begun under a release up to 0.7.0. These refitted no job by default,
+// HasEarlierDefaults reports whether the job has the defaults of releases up to 0.7.0. These refitted no job unasked,
 // had trees validate on random rows, and gave a tuned fm the squared loss.
-func (r *Run) HasEarlierDefaults() bool { return r.Rules < 18 }
+func (r *Run) HasEarlierDefaults() bool { return r.Rules < 19 }
 
 // WithDefaultsOf returns j as the release that has begun an earlier job would have read it, so that a changed default
 // or encoding does not make it another job.

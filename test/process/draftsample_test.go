@@ -47,7 +47,7 @@ func TestDraftFromASample(t *testing.T) {
 			if strings.Contains(o.stdout+o.stderr, "count as missing values: 200 of x") != (name == "unreadable cells") {
 				t.Errorf("the warnings are:\n%s", o.stdout)
 			}
-			if o.code != exitDone || !strings.Contains(o.stderr, "missing in every sampled row") ||
+			if o.code != exitDone || !strings.Contains(o.stderr, "drafted from a sample") ||
 				strings.Contains(o.stderr, "drafted again") != c.redraft {
 				t.Fatalf("exit code %d:\n%s", o.code, o.stderr)
 			}
@@ -76,14 +76,18 @@ func placeRareRows(t *testing.T, rare string) *place {
 
 func TestUnsampledColumns(t *testing.T) {
 	t.Parallel()
-	p := placeRareRows(t, `{"x":1,"late":"a","rare":3,"y":"yes"}`)
 	args := []string{"train", "t.jsonl", "--label=y", "--model=logistic", "data.holdout=null", "output=out"}
-	if o := p.run(args...); !strings.Contains(o.stdout, "not features: late, rare. ") {
+	p := placeRareRows(t, `{"x":1,"late":"a","y":"yes"}`)
+	if o := p.run(append(args, "--dry-run")...); !strings.Contains(o.stdout, `"late"`) {
+		t.Errorf("a column that is empty only in the sample is not used: %+v", o)
+	}
+
+	p = placeRareRows(t, `{"x":1,"rare":3,"y":"yes"}`)
+	if o := p.run(args...); !strings.Contains(o.stdout, "not features: rare. ") {
 		t.Fatalf("%+v", o)
 	}
-	o := p.run(append(args, "--all-rows", "--dry-run")...)
-	if !strings.Contains(o.stdout, `"late"`) || !strings.Contains(o.stdout, `"rare"`) {
-		t.Errorf("the remedy does not use the columns: %+v", o)
+	if o := p.run(append(args, "--all-rows", "--dry-run")...); !strings.Contains(o.stdout, `"rare"`) {
+		t.Errorf("the remedy does not use the field: %+v", o)
 	}
 }
 

@@ -61,10 +61,10 @@ func (c *planCompiler) inferredText() *job.Text {
 	return job.InferredText(e.Transform.Definition().Config.Text, s.Rows)
 }
 
-// documentDecisions tells of the columns that the job has not named as text.
-func (f *Fit) documentDecisions() []coltype.Decision {
-	return buffer.Map(f.Findings().Texts, func(name string) coltype.Decision {
-		return coltype.Decision{Column: name, As: "text", Rows: f.rows, Why: fmt.Sprintf("its values are documents, so "+
+// documentDecisions tells of the columns of documents that the job has not named as text.
+func documentDecisions(columns []string, rows int64) []coltype.Decision {
+	return buffer.Map(columns, func(name string) coltype.Decision {
+		return coltype.Decision{Column: name, As: "text", Rows: rows, Why: fmt.Sprintf("its values are documents, so "+
 			"their words are features: data.text sets how, and data.read={%s: %s} keeps them whole", name, cell.AsCategory)}
 	})
 }

@@ -298,7 +298,7 @@ func (f *Fit) Decisions() (all []coltype.Decision) {
 			all = append(all, coltype.Decision{Column: name, As: r, Rows: f.rows, Why: why})
 		}
 	}
-	return slices.Concat(all, f.documentDecisions(), f.labelClasses().decisions(f.rows))
+	return slices.Concat(all, documentDecisions(f.Findings().Texts, f.rows), f.labelClasses().decisions(f.rows))
 }
 
 // whyFound returns what the Findings say about a column, or "".

@@ -44,5 +44,5 @@ func unseenValues(f1, f2, f3, t float64) float64 {
 		return f1 / (ratio + 1/t)
 	}
 	a := cmp.Or(ratio/p-1, 1e-6)
-	return f1 * (1 - float64(linalg.Exp(-a*linalg.Log(1+float64(p*t))))) / (a * p)
+	return f1 * (1 - float64(linalg.Exp(float64(-a*linalg.Log(1+float64(p*t)))))) / (a * p)
 }
