@@ -23,13 +23,17 @@ func tfServing(c *call, _ *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if e.columns && e.signature == prediction && c.version.Output == predict.Named {
+	head := `{"predictions":[`
+	if e.columns {
+		head = `{"outputs":[`
+	}
+	switch isNamed := e.signature == prediction && c.version.Output == predict.Named; {
+	case isNamed && len(c.version.Outputs) == 1: // that API leaves out the name of a single output
+		return c.addNamedOutput(c.version.Outputs[0].Name, inArray, head, jsonEnd)
+	case isNamed && e.columns:
 		return c.addNamedColumns()
 	}
-	if e.columns {
-		return c.addOutput(e.signature, inArray, `{"outputs":[`, jsonEnd)
-	}
-	return c.addOutput(e.signature, inArray, `{"predictions":[`, jsonEnd)
+	return c.addOutput(e.signature, inArray, head, jsonEnd)
 }
 
 // tfRegress is the method regress of that API. It has one signature, so it ignores the name of one.
