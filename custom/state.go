@@ -48,7 +48,8 @@ func newState(d *Description) (*state, error) {
 		if !isFinite(t.Mean + t.Spread) {
 			return nil, fmt.Errorf("the table %q must have a finite mean and spread", t.Name)
 		}
-		s.module.Tables = append(s.module.Tables, usermodel.Table(t))
+		table := usermodel.Table{Name: t.Name, Width: t.Width, Mean: t.Mean, Spread: t.Spread, Padded: t.Padded}
+		s.module.Tables = append(s.module.Tables, table)
 		s.tables[t.Name] = &Array{}
 	}
 	for _, t := range d.Tensors {

@@ -15,11 +15,12 @@ import (
 
 // CustomOptions are the keys of the kind custom, whose model is the user's own program.
 type CustomOptions struct {
-	Torch     string                 `json:"torch,omitempty" jsonschema:"minLength=1" jsonschema_description:"PyTorch module of a custom model, as FILE:NAME: a Python file, relative to the job file, and a class or function in it that makes the module without arguments."`
+	Torch     string                 `json:"torch,omitempty" jsonschema:"minLength=1" jsonschema_description:"PyTorch module of a custom model, as FILE:NAME: a Python file, relative to the job file, and a class or function in it that makes the module."`
+	Args      map[string]Argument    `json:"args,omitempty" jsonschema_description:"Keyword arguments with which model.torch makes the module, such as {width: 32, dropout: 0.1}."`
 	Command   []string               `json:"command,omitempty" jsonschema:"minItems=1,minLength=1" jsonschema_description:"Program of a custom model with its arguments, in place of torch, such as [./my-model]."`
-	Files     []string               `json:"files,omitempty" jsonschema:"minLength=1" jsonschema_description:"Further files that a custom model imports or reads, relative to the job file."`
+	Files     []string               `json:"files,omitempty" jsonschema:"minLength=1" jsonschema_description:"Further files that a custom model imports or reads, relative to the job file. A directory or a glob stands for its files."`
 	Python    string                 `json:"python,omitempty" affects:"placement" jsonschema:"minLength=1" jsonschema_description:"Python interpreter with PyTorch on the nodes, for model.torch; python3 by default."`
-	Tables    map[string]ColumnNames `json:"tables,omitempty" jsonschema:"minItems=1,minLength=1" jsonschema_description:"Embedding tables of a custom model that Parley sizes and shards, each with the columns whose ids index it, such as {item: [history, item]}."`
+	Tables    map[string]ColumnNames `json:"tables,omitempty" jsonschema:"minItems=1,minLength=1" jsonschema_description:"Embedding tables of a custom model that Parley sizes and shards, each with the columns whose ids index it, such as {item: [history, item]}. For a ModuleDict whose keys are columns, give these, or '*' for all."`
 	Lengths   map[string]int         `json:"lengths,omitempty" jsonschema:"minimum=1,maximum=65536" jsonschema_description:"Length of each column of lists, for a custom model: a list keeps its last elements, and is padded on the left with 0."`
 	Timeout   string                 `json:"timeout,omitempty" affects:"placement" jsonschema:"minLength=1" jsonschema_description:"Time after which the process of a custom model is taken to hang on a batch, such as 5m; 1m by default."`
 	Device    string                 `json:"device,omitempty" jsonschema:"enum=cpu,enum=cuda" jsonschema_description:"Where a PyTorch module trains: cpu (the default), or cuda for an NVIDIA GPU. With cuda, run.workers is 1 by default."`
@@ -76,11 +77,11 @@ func (o *CustomOptions) codeSettings() (all []pathSetting) {
 }
 
 // EntryPoint returns model.torch or model.command, with the name in the archive in place of the path of a file of the
-// model. Together with CodeSHA256 it says which code runs.
+// model. model.args follow as NAME=JSON. Together with CodeSHA256 it says which code runs.
 func (o *CustomOptions) EntryPoint() []string {
 	files := o.CodeFiles()
 	if file, name := o.TorchModule(); file != "" {
-		return []string{code.Name(file, files) + ":" + name}
+		return append([]string{code.Name(file, files) + ":" + name}, o.keywordArguments()...)
 	}
 	command := slices.Clone(o.Command)
 	if len(command) > 0 && slices.Contains(files, command[0]) {
@@ -121,11 +122,33 @@ func (j *Job) WithModule(m *usermodel.Module, codeSHA256 string) *Job {
 	return &other
 }
 
-// resolveCode makes the paths of the model's files absolute. folder is the directory of the job file.
+// AllKeys stands in model.tables for all keys of a ModuleDict.
+const AllKeys = "*"
+
+// TableColumns returns model.tables with an entry for each embedding of a ModuleDict. Only Module tells which these are,
+// so without it an entry with AllKeys is left out.
+func (o *CustomOptions) TableColumns() map[string]ColumnNames {
+	tables := maps.Clone(o.Tables)
+	maps.DeleteFunc(tables, func(_ string, columns ColumnNames) bool { return slices.Contains(columns, AllKeys) })
+	if o.Module == nil || len(o.Tables) == 0 {
+		return tables
+	}
+	clear(tables)
+	for _, t := range o.Module.Tables {
+		tables[t.Name] = o.Tables[t.Name]
+		if t.Column != "" {
+			tables[t.Name] = ColumnNames{t.Column}
+		}
+	}
+	return tables
+}
+
+// resolveCode makes the paths of the model's files absolute, and replaces directories and globs by their files. folder is
+// the directory of the job file, and output that of the job's results.
 //
 // The program of model.command travels with the job if its path is relative, or is below that directory. A bare name, and
 // any other absolute path, is a program that is installed on the nodes.
-func (o *CustomOptions) resolveCode(folder string) {
+func (o *CustomOptions) resolveCode(folder, output string) {
 	resolve := func(path string) string {
 		if home, err := AtHome(path); err == nil {
 			path = home
@@ -135,9 +158,11 @@ func (o *CustomOptions) resolveCode(folder string) {
 	if file, name := o.TorchModule(); file != "" {
 		o.Torch = resolve(file) + ":" + name
 	}
-	for i, file := range o.Files {
-		o.Files[i] = resolve(file)
+	var files []string
+	for _, path := range o.Files {
+		files = append(files, code.Expand(resolve(path), output)...)
 	}
+	o.Files = files
 	if strings.Contains(o.Python, "/") {
 		o.Python = resolve(o.Python)
 	}
@@ -209,6 +234,7 @@ func (c *checker) customData(j *Job) {
 
 func (o *CustomOptions) check(c *checker, j *Job) {
 	o.checkProgram(c)
+	o.checkArguments(c)
 	o.checkDevice(c)
 	for _, table := range slices.Sorted(maps.Keys(o.Tables)) {
 		c.distinct(join("model.tables", printable(table)), o.Tables[table])

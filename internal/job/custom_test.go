@@ -15,6 +15,8 @@ func TestKeysOfACustomModel(t *testing.T) {
 		"model.tables={item: [a, a]}":   "model.tables.item",
 		"model.timeout=5":               "model.timeout",
 		"model.init=earlier":            "has no warm start",
+		"model.args.mlp.width=3":        "is no name of a Python argument",
+		"model.args.rate=.inf":          "must be a finite number",
 		"data.train=a.svm":              "needs a table with named columns",
 		"data.label=y":                  "as an argument of the model's loss",
 		"data.features=[{category: c}]": "name categorical columns in model.tables",
@@ -29,6 +31,26 @@ func TestKeysOfACustomModel(t *testing.T) {
 		if _, err := Parse("j.yaml", []byte(text), []string{override}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", override, err, want)
 		}
+	}
+}
+
+func TestArgumentsKeepTheirTypesAndOrder(t *testing.T) {
+	const text = `{data: a.csv, output: out, model: {kind: custom, torch: net.py:Net,
+		args: {width: 8, p: 1.0, sizes: {z: [1e-3, ~], a: "<1>"}, norm: True, act: relu}}}`
+	j, err := Parse("j.yaml", []byte(text), []string{"model.args.width=16", `model.args.code="7"`})
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []string{"net.py:Net", `act="relu"`, `code="7"`, "norm=true", "p=1.0",
+		`sizes={"z":[0.001,null],"a":"\u003c1\u003e"}`, "width=16"}
+	stored, err := Decode(j.Canonical())
+	if err != nil || !slices.Equal(stored.Model.EntryPoint(), want) {
+		t.Fatalf("the entry point is %v; %v", j.Model.EntryPoint(), err)
+	}
+	stored.Model.CodeSHA256 = "code"
+	j.Model.Args["width"] = "8"
+	if stored.Model.RunsSameCode(&j.Model.CustomOptions, "code") {
+		t.Error("other arguments count as the same code")
 	}
 }
 
@@ -58,7 +80,7 @@ func TestProgramOfACustomModel(t *testing.T) {
 		{"net", "net", nil},
 	} {
 		o := CustomOptions{Command: []string{c.program, "-v"}}
-		o.resolveCode("/jobs")
+		o.resolveCode("/jobs", "/jobs/out")
 		if got := o.EntryPoint(); !slices.Equal(got, []string{c.entryPoint, "-v"}) || !slices.Equal(o.CodeFiles(), c.files) {
 			t.Errorf("%s: the entry point is %v, and the files are %v", c.program, got, o.CodeFiles())
 		}

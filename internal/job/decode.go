@@ -122,6 +122,9 @@ func (d *decoder) nounOf(path string, t reflect.Type) string {
 	case reflect.Struct:
 		return "a mapping of keys (" + keyList(d.kind, path, t) + ")"
 	case reflect.Map:
+		if t.Elem() == argumentType {
+			return "a mapping of names to values"
+		}
 		return "a mapping of names to " + plural[t.Elem().Kind()]
 	}
 	return "a list of " + plural[t.Elem().Kind()]
@@ -162,9 +165,12 @@ func (d *decoder) names(path string, n *yamlNode, v reflect.Value, r valueConstr
 		p := join(path, printable(e.key))
 		d.at[p] = e.at
 		value := reflect.New(v.Type().Elem()).Elem()
-		if e.value.isNull() {
+		switch {
+		case value.Type() == argumentType:
+			value.SetString(d.argument(p, e.value))
+		case e.value.isNull():
 			d.reject(e.at, p, "has no value; give it one, or remove the key")
-		} else {
+		default:
 			d.value(p, e.value, value, r)
 		}
 		v.SetMapIndex(reflect.ValueOf(e.key), value)

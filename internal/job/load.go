@@ -64,7 +64,7 @@ func LoadText(path string, text []byte, overrides []string, detect ...Detector) 
 			*p.path = resolvePath(folder, *p.path)
 		}
 	}
-	j.Model.resolveCode(folder)
+	j.Model.resolveCode(folder, j.Output)
 	if t := j.Data.Text; t != nil && t.Stop.File != "" {
 		if fault := t.Stop.readFile(folder); fault != "" {
 			return nil, Faults{{Where: printable(path), Key: stopFileKey, Text: fault}}.invalid()

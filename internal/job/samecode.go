@@ -1,6 +1,7 @@
 package job
 
 import (
+	"maps"
 	"slices"
 
 	"parley/internal/usermodel/code"
@@ -27,6 +28,6 @@ func (o CustomOptions) withArchiveNames() CustomOptions {
 func (o *CustomOptions) RunsSameCode(stored *CustomOptions, archiveSHA256 string) bool {
 	own, other := o.withArchiveNames(), stored.withArchiveNames()
 	return own.CodeSHA256 != "" && own.CodeSHA256 == archiveSHA256 &&
-		own.Torch == other.Torch && own.Python == other.Python &&
+		own.Torch == other.Torch && own.Python == other.Python && maps.Equal(own.Args, other.Args) &&
 		slices.Equal(own.Command, other.Command) && slices.Equal(own.Files, other.Files)
 }

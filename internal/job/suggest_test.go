@@ -63,8 +63,8 @@ func TestKeysOfOtherToolsInAFile(t *testing.T) {
 		{name: "in a section", text: with("optimizer:\n  lr: 0.1\n"), want: "j.yaml:8: optimizer.lr: unknown key; did you mean optimizer.rate?"},
 		{name: "dotted", text: with("optimizer.lr: 0.1\n"), want: "j.yaml:7: optimizer.lr: unknown key; did you mean optimizer.rate?"},
 		{name: "before a short model", text: "tol: 1\ndata: a.svm\nmodel: lsi\noutput: a\n", want: "j.yaml:1: tol: unknown key; did you mean model.tolerance?"},
-		{name: "in an unknown section", text: with("kwargs:\n  eta: 0.1\n  xyzzy: 1\n"),
-			want: "j.yaml:7: kwargs: unknown key; the keys here are name, data, model, optimizer, run, output\nj.yaml:8: kwargs.eta: unknown key; did you mean optimizer.rate?"},
+		{name: "in an unknown section", text: with("extras:\n  eta: 0.1\n  xyzzy: 1\n"),
+			want: "j.yaml:7: extras: unknown key; the keys here are name, data, model, optimizer, run, output\nj.yaml:8: extras.eta: unknown key; did you mean optimizer.rate?"},
 	})
 }
 

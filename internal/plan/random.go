@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"math"
+
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
@@ -71,6 +73,13 @@ func NewFactorInitializer(seed uint64) FactorInitializer {
 func (f FactorInitializer) At(key param.Key, scale float64) float32 {
 	h := linalg.Mix(f.seed ^ uint64(key))
 	return float32(scale * (float64(float64(h>>11)*(1.0/(1<<52))) - 1))
+}
+
+// Normal returns one of a key's draws from the standard normal distribution, by the method of Box and Muller.
+func (f FactorInitializer) Normal(key param.Key, number uint64) float64 {
+	first := linalg.Mix(linalg.Mix(f.seed^uint64(key)) + number)
+	uniform := func(h uint64) float64 { return float64(float64(h>>11+1) * (1.0 / (1 << 53))) } // in (0, 1]
+	return float64(math.Sqrt(-2*linalg.Log(uniform(first))) * linalg.CosPi(uniform(linalg.Mix(first))))
 }
 
 // HeldOut reports whether the row at a position of the dataset belongs to a fold of the

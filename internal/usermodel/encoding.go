@@ -21,7 +21,12 @@ type Input struct {
 	Dictionary int `json:"dictionary,omitempty"`
 	// LossOnly is as in Argument. The words of such an input are 0 in rows that are only predicted.
 	LossOnly bool `json:"loss_only,omitempty"`
+	// Optional says that rows which are only predicted may lack the input. All its words are AbsentWord then.
+	Optional bool `json:"optional,omitempty"`
 }
+
+// AbsentWord is no row of a table, and a NaN that no cell gives. Twice over it is an integer of 17 arbitrary digits.
+const AbsentWord = 0xFFC0AB5E
 
 // InputType is the type of the elements of an Input.
 type InputType string

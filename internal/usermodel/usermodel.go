@@ -9,7 +9,10 @@
 // processes themselves (modelprocess). All values here are plain data, and are not changed once they are shared.
 package usermodel
 
-import "slices"
+import (
+	"math"
+	"slices"
+)
 
 // Module is what Parley knows of a user's model.
 type Module struct {
@@ -38,11 +41,43 @@ type Argument struct {
 type Table struct {
 	Name  string `json:"name"`  // of the embedding within the model, as in model.tables
 	Width int    `json:"width"` // the number of values in a row
-	// Mean and Spread are the mean and the standard deviation of the model's own initial weights. Rows are drawn with them.
+	// Column is set if model.tables names the table by its ModuleDict. It is the table's key there, and its column.
+	Column string `json:"column,omitempty"`
+	// Mean and Spread are the mean and the standard deviation with which the rows are drawn.
 	Mean   float64 `json:"mean,omitempty"`
 	Spread float64 `json:"spread"`
+	// Scaling says how the spread falls with the number of rows, which the model does not know. See SpreadAt.
+	Scaling Scaling `json:"scaling,omitempty"`
+	// Normal says that the distribution is normal, and not uniform.
+	Normal bool `json:"normal,omitempty"`
+	// Bounds truncate a normal distribution, in units of its spread from its mean. They may be nil.
+	Bounds *[2]float64 `json:"bounds,omitempty"`
 	// Padded says that PaddingRow is 0 and is never trained, as with padding_idx=0 in PyTorch.
 	Padded bool `json:"padded,omitempty"`
+}
+
+// Scaling names the divisor of a table's Spread. The empty one is 1.
+type Scaling string
+
+// The divisors of initializers.
+const (
+	BySqrtRows         Scaling = "sqrt_rows"           // TorchRec's, and Kaiming's by fan-out
+	BySqrtRowsAndWidth Scaling = "sqrt_rows_and_width" // Xavier's, which has the root of their sum
+	ByRows             Scaling = "rows"
+)
+
+// SpreadAt returns the standard deviation with which the table is drawn if it has so many rows.
+func (t *Table) SpreadAt(rows int64) float64 {
+	n := float64(max(1, rows))
+	switch t.Scaling {
+	case BySqrtRows:
+		return t.Spread / math.Sqrt(n)
+	case BySqrtRowsAndWidth:
+		return t.Spread / math.Sqrt(n+float64(t.Width))
+	case ByRows:
+		return t.Spread / n
+	}
+	return t.Spread
 }
 
 // TensorName returns the name of the table in a saved model, which is that of PyTorch's state_dict.

@@ -19,6 +19,7 @@ type modelBatch struct {
 	// ids are positions in these lists. Each begins with usermodel.PaddingRow, so that 0 keeps its meaning.
 	tableRows [][]uint32
 
+	absent   []bool // by Encoding.Inputs: the rows lack this optional input
 	starts   []uint32
 	ids      []batch.Block // by dictionary; only Index and Columns are used
 	renumber batch.Builder
@@ -38,11 +39,21 @@ func (b *modelBatch) set(e *usermodel.Encoding, words []float32, starts []uint32
 		b.ids[i].Index = append(b.ids[i].Index[:0], usermodel.PaddingRow)
 	}
 	at := 0
+	b.absent = buffer.Resize(b.absent, len(e.Inputs))
 	for i := range e.Inputs {
-		b.readInput(&b.inputs[i], &e.Inputs[i], words[at:])
+		// Rows are read together, so all lack the same inputs.
+		if b.absent[i] = isAbsent(&e.Inputs[i], words[at+int(starts[0]):]); !b.absent[i] {
+			b.readInput(&b.inputs[i], &e.Inputs[i], words[at:])
+		}
 		at += e.Inputs[i].Words()
 	}
 	b.renumberIDs(e)
+}
+
+// isAbsent reports whether the words of an input in a row say that the row lacks it.
+func isAbsent(in *usermodel.Input, words []float32) bool {
+	isValue := func(word float32) bool { return math.Float32bits(word) != usermodel.AbsentWord }
+	return in.Optional && !slices.ContainsFunc(words[:in.Words()], isValue)
 }
 
 // readInput copies the values of an input, whose first word in each row is at b.starts. Ids go to b.ids.
@@ -92,7 +103,7 @@ func (b *modelBatch) renumberIDs(e *usermodel.Encoding) {
 		b.tableRows[d] = ids.Columns
 		positions := ids.Index[1:] // after the padding that set has added
 		for i := range e.Inputs {
-			if in := &e.Inputs[i]; in.Type == usermodel.ID && in.Dictionary == d {
+			if in := &e.Inputs[i]; in.Type == usermodel.ID && in.Dictionary == d && !b.absent[i] {
 				dst := buffer.Resize(b.inputs[i].Integers, b.rows*in.Elements())
 				for j := range dst {
 					dst[j] = int64(positions[j])
@@ -109,7 +120,7 @@ func (b *modelBatch) request(e *usermodel.Encoding, task modelprocess.Task, seed
 	if task == modelprocess.Outputs {
 		r.Inputs = nil
 		for i, in := range b.inputs {
-			if !e.Inputs[i].LossOnly {
+			if !e.Inputs[i].LossOnly && !b.absent[i] {
 				r.Inputs = append(r.Inputs, in)
 			}
 		}

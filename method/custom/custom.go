@@ -12,7 +12,6 @@
 package custom
 
 import (
-	"math"
 	"sort"
 
 	"parley/internal/artifact"
@@ -20,7 +19,6 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/plan/choice"
-	"parley/internal/usermodel"
 	"parley/method/neural"
 )
 
@@ -56,20 +54,6 @@ func (Hooks) Init(j *job.Job, _ plan.Layers, _ param.Key) func(values []float32,
 			}
 		}
 	}
-}
-
-// initialValue returns the value with which a key of the table starts. The rows for missing and unseen ids start at the
-// mean, since training may never touch them, and a random row would then give such ids an arbitrary prediction.
-func (t *tableKeys) initialValue(key param.Key, random plan.FactorInitializer) float32 {
-	offset, width := key-t.Lo, param.Key(t.Width)
-	switch {
-	case t.Padded && offset < width:
-		return 0
-	case offset < usermodel.FirstIDRow*width:
-		return float32(t.Mean)
-	}
-	// A uniform distribution within ±√3·s has the standard deviation s.
-	return float32(t.Mean) + random.At(key, float64(math.Sqrt(3)*t.Spread))
 }
 
 // Describe says in model.json which code the model runs.

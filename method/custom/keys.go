@@ -24,7 +24,7 @@ type keyMap struct {
 
 // tableKeys is a table with its keys.
 type tableKeys struct {
-	usermodel.Table
+	usermodel.Table // with the Spread at its true size
 	param.Span
 	position   int // in Module.Tables
 	dictionary int // in Encoding.Dictionaries
@@ -58,6 +58,7 @@ func newKeyMap(module *usermodel.Module) *keyMap {
 func (k *keyMap) addTable(tensor *kind.Tensor) {
 	at := slices.IndexFunc(k.module.Tables, func(t usermodel.Table) bool { return t.TensorName() == tensor.Name })
 	table, keys := k.module.Tables[at], param.Span{Lo: k.dense, Hi: k.dense + param.Key(tensor.Elements())}
+	table.Spread, table.Scaling = table.SpreadAt(k.module.TableRows(table.Name)), ""
 	k.tables = append(k.tables, tableKeys{Table: table, Span: keys, position: at, dictionary: k.module.DictionaryOf(table.Name)})
 	k.dense = keys.Hi
 }
@@ -110,13 +111,14 @@ func describeTables(module *usermodel.Module) []choice.Decision {
 	const mostNamed = 6
 	var sizes []string
 	for _, t := range module.Tables {
-		sizes = append(sizes, fmt.Sprintf("%s %d×%d (spread %g)", t.Name, module.TableRows(t.Name), t.Width, t.Spread))
+		rows := module.TableRows(t.Name)
+		sizes = append(sizes, fmt.Sprintf("%s %d×%d (spread %.3g)", t.Name, rows, t.Width, t.SpreadAt(rows)))
 	}
 	if sizes == nil {
 		return nil
 	}
 	return []choice.Decision{choice.Decide("model.tables", display.Abbreviate(sizes, mostNamed),
-		"the rows are drawn with the spread of the model's initial weights, whose values are discarded")}
+		"the rows are drawn as the model's initializer would draw a table of this size")}
 }
 
 // describeAbsentColumns tells the user of optional arguments that have no column, since that may be a misspelling.

@@ -152,8 +152,11 @@ func (l *Learner) Gradients(ctx context.Context, servers trainer.ServerClient, b
 	subtractOld(buffers, dense[l.keys.trained:])
 	// The servers divide the sum of all contributions by the rows of the round, and the model has given means.
 	linalg.Scale(change, float32(b.Rows()))
-	if !linalg.FiniteScalar(result.Loss) || !linalg.Finite(change) {
+	if ready.isFaulty(result.Loss, l.module.Encoding) || !linalg.Finite(change) {
 		return 0, notFinite(l.module, ready, &result)
+	}
+	if math.IsNaN(result.Loss) { // the batch has no loss (undefined.go)
+		result.Loss = 0
 	}
 	trainer.Clip(change[:len(change)-len(buffers)], b.Rows(), l.plan.Job.Optimizer.ClipNorm)
 	return float64(result.Loss * float64(b.Rows())), nil
@@ -270,7 +273,8 @@ func (l *Learner) Evaluation(ctx context.Context, servers trainer.ServerClient) 
 	return func(ctx context.Context, b *batch.Block) (float64, error) { return l.meanLoss(ctx, servers, set, b) }, nil
 }
 
-// meanLoss evaluates a prepared block with the dense tensors of set, and with the tables that the servers have.
+// meanLoss evaluates a prepared block with the dense tensors of set, and with the tables that the servers have. It
+// returns NaN for a batch without a loss.
 func (l *Learner) meanLoss(ctx context.Context, servers trainer.ServerClient, set *tensorSet, b *batch.Block) (float64, error) {
 	ready := b.Ready.(*modelBatch)
 	rows, err := servers.Values(ctx, l.Offsets(b))
@@ -282,12 +286,10 @@ func (l *Learner) meanLoss(ctx context.Context, servers trainer.ServerClient, se
 	}
 	request := ready.request(l.module.Encoding, modelprocess.Loss, b.Seed)
 	request.Tables, _ = l.keys.splitTables(rows, ready)
-	var result modelprocess.Result
-	err = l.use(ctx, func(p *modelprocess.Process, has *processState) error {
-		return has.computeWith(ctx, p, set, request, &result)
+	var loss float64
+	err = l.use(ctx, func(p *modelprocess.Process, has *processState) (err error) {
+		loss, err = has.loss(ctx, p, set, l.keys, ready, request)
+		return err
 	})
-	if err == nil && !linalg.FiniteScalar(result.Loss) {
-		err = notFinite(l.module, ready, &result)
-	}
-	return result.Loss, err
+	return loss, err
 }

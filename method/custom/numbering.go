@@ -29,7 +29,7 @@ type observation struct {
 
 // observe computes the probe batch. The dictionaries that spread selects get the other numbering; it may be nil.
 func (p *probeBatch) observe(ctx context.Context, process *modelprocess.Process, spread func(dictionary int) bool) (o observation, err error) {
-	b := &modelBatch{rows: p.batch.rows, inputs: slices.Clone(p.batch.inputs)}
+	b := &modelBatch{rows: p.batch.rows, inputs: slices.Clone(p.batch.inputs), absent: p.batch.absent}
 	tables, positions := slices.Clone(p.tables), make([][]int, len(p.batch.tableRows))
 	for d := range positions {
 		if spread != nil && spread(d) {
@@ -147,7 +147,7 @@ func dependsOnNumbering(tables []string, effect string) error {
 // differences names the results in which two observations differ by more than rounding.
 func (p *probeBatch) differences(a, b observation) (names []string) {
 	x, y := a.gradients, b.gradients
-	if !(math.Abs(x.Loss-y.Loss) <= lossTolerance*math.Abs(x.Loss)) {
+	if math.IsNaN(x.Loss) != math.IsNaN(y.Loss) || math.Abs(x.Loss-y.Loss) > lossTolerance*math.Abs(x.Loss) {
 		names = append(names, "the loss")
 	}
 	// A gradient that should be 0, such as that of a bias before BatchNorm, consists of the rounding errors of the others.

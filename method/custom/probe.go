@@ -81,8 +81,7 @@ func (p *probeBatch) initialRows(b *modelBatch) [][]float32 {
 func (p *probeBatch) gradients(ctx context.Context, process *modelprocess.Process, b *modelBatch, tables [][]float32) (*modelprocess.Result, error) {
 	request := b.request(p.module.Encoding, modelprocess.Gradients, probeSeed)
 	request.Tables = tables
-	result := &modelprocess.Result{Tensors: p.keys.tensors(make([]float32, p.keys.changing))}
-	result.Tables = buffer.Map(tables, slices.Clone)
+	result := p.keys.newResult(tables)
 	return result, process.Compute(ctx, request, result)
 }
 
@@ -136,9 +135,22 @@ func (r *Runner) Probe(ctx context.Context, j *job.Job, train *plan.Manifest, ro
 	}
 	err = r.use(ctx, p.module, func(process *modelprocess.Process, _ *processState) error {
 		found = plan.SampleStatistics{Probe: &plan.Probe{Runtime: process.Runtime()}}
+		if err := p.inspect(ctx, process, j); err != nil {
+			return err
+		}
 		return p.run(ctx, process, &found)
 	})
 	return found, err
+}
+
+// inspect refuses a PyTorch module that would not train as in PyTorch.
+func (p *probeBatch) inspect(ctx context.Context, process *modelprocess.Process, j *job.Job) error {
+	if j.Model.Torch == "" || isEarlier(j) {
+		return nil
+	}
+	request := p.batch.request(p.module.Encoding, modelprocess.Gradients, probeSeed)
+	request.Tables = p.tables
+	return process.Inspect(ctx, request, j.StepsOnWorker())
 }
 
 func (p *probeBatch) run(ctx context.Context, process *modelprocess.Process, found *plan.SampleStatistics) (err error) {
@@ -149,7 +161,7 @@ func (p *probeBatch) run(ctx context.Context, process *modelprocess.Process, fou
 	if err != nil {
 		return err
 	}
-	if result := first.gradients; !linalg.FiniteScalar(result.Loss) || !p.hasFiniteGradients(result) {
+	if result := first.gradients; p.batch.isFaulty(result.Loss, p.module.Encoding) || !p.hasFiniteGradients(result) {
 		return param.Errorf(param.Invalid, "before any training, %s", notFinite(p.module, &p.batch, result))
 	}
 	second, err := p.observe(ctx, process, nil)

@@ -3,9 +3,7 @@ package custom
 import (
 	"cmp"
 	"context"
-	"maps"
 	"math"
-	"os"
 	"runtime"
 	"slices"
 	"sync"
@@ -33,12 +31,10 @@ type Environment struct {
 	MostGPUs int
 }
 
-// pythonVariable names the interpreter for a job without model.python, and for saved models.
-const pythonVariable = "PARLEY_PYTHON"
-
 // Runner has the model processes of one job, and the private copy of the files in which they run.
 type Runner struct {
 	program     modelprocess.Program
+	files       *code.Copy
 	environment Environment
 
 	mu   sync.Mutex // held while the pool is replaced
@@ -50,53 +46,17 @@ type Runner struct {
 
 // NewRunner unpacks the archive of a job's files (package code). It starts no process. The caller must close it.
 func NewRunner(j *job.Job, archive []byte, e Environment) (*Runner, error) {
-	dir, err := os.MkdirTemp(e.TempDir, "parley-code-")
+	files, err := code.NewCopy(archive, e.TempDir, parentsOf(j))
 	if err != nil {
 		return nil, err
 	}
-	if err := code.Unpack(archive, dir); err != nil {
-		os.RemoveAll(dir)
-		return nil, err
-	}
-	r := &Runner{program: programOf(j, dir), environment: e}
+	r := &Runner{program: programOf(j), files: files, environment: e}
 	r.pool.Store(r.newPool())
 	return r, nil
 }
 
-// programOf says how the model of a job is started from the copy of its files in dir.
-func programOf(j *job.Job, dir string) modelprocess.Program {
-	m := &j.Model
-	p := modelprocess.Program{Dir: dir, Python: cmp.Or(m.Python, os.Getenv(pythonVariable)), Seed: j.Run.Seed,
-		Tables: slices.Sorted(maps.Keys(m.Tables)), Columns: namedColumns(j), Timeout: m.BatchTimeout(), Paths: map[string]string{}}
-	files := m.CodeFiles()
-	for _, file := range files {
-		p.Paths[code.Name(file, files)] = file
-	}
-	if file, name := m.TorchModule(); file != "" {
-		p.TorchFile, p.TorchName = code.Name(file, files), name
-		p.OnGPU = m.Device == job.CUDA
-		p.Precision = m.Precision
-	} else {
-		p.Command = m.EntryPoint()
-	}
-	return p
-}
-
-// namedColumns returns the columns that a job names for its model, sorted.
-func namedColumns(j *job.Job) []string {
-	names := slices.Collect(maps.Keys(j.Model.Lengths))
-	for _, columns := range j.Model.Tables {
-		names = append(names, columns...)
-	}
-	for _, f := range j.Data.Features {
-		names = append(names, f.Columns()...)
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
 func (r *Runner) newPool() *modelprocess.Pool {
-	options := modelprocess.Options{Most: r.mostProcesses, Print: r.environment.Print}
+	options := modelprocess.Options{Most: r.mostProcesses, Print: r.environment.Print, Dir: r.files.Dir}
 	if room := r.environment.Room; room != nil {
 		options.MemoryLimit = func() int64 { return max(1, r.Bytes()+room()) }
 	}
@@ -143,7 +103,7 @@ func (r *Runner) Close() {
 	defer r.mu.Unlock()
 	r.closed = true
 	r.pool.Load().Close()
-	os.RemoveAll(r.program.Dir)
+	r.files.Remove()
 }
 
 // Describe returns what the model says of itself before it has seen any data.

@@ -156,8 +156,14 @@ func (s *Saved) Outputs(ctx context.Context, rows *batch.CSR) ([][]float32, erro
 	// The model has had memory for the batches of its training. Smaller ones would mostly cost Python's overhead.
 	const leastBatch = 256
 	for some := range slices.Chunk(goodRows(rows), max(leastBatch, s.job.Run.Batch)) {
+		b, request, err := s.request(rows, some, modelprocess.Outputs, predictionSeed)
+		if err != nil {
+			return nil, err
+		}
 		var result modelprocess.Result
-		b, err := s.compute(ctx, rows, some, modelprocess.Outputs, predictionSeed, &result)
+		err = s.use(ctx, func(p *modelprocess.Process, has *processState) error {
+			return has.computeWith(ctx, p, s.dense, request, &result)
+		})
 		for i := 0; i < len(outputs) && err == nil; i++ {
 			err = scatterOutput(outputs[i], some, &s.module.Outputs[i], result.Outputs, b.rows)
 		}
@@ -185,18 +191,23 @@ func scatterOutput(dst []float32, rows []int, want *usermodel.Output, got []mode
 	return nil
 }
 
-// Loss returns the mean loss of one batch in evaluation mode. Bad rows are left out, and there must be others.
+// Loss returns the mean loss of one batch in evaluation mode, or NaN if it has none. Bad rows are left out, and there must
+// be others.
 func (s *Saved) Loss(ctx context.Context, rows *batch.CSR, seed uint64) (float64, error) {
 	good := goodRows(rows)
 	if len(good) == 0 {
 		return 0, param.Errorf(param.Invalid, "there are no usable rows")
 	}
-	var result modelprocess.Result
-	b, err := s.compute(ctx, rows, good, modelprocess.Loss, seed, &result)
-	if err == nil && !linalg.FiniteScalar(result.Loss) {
-		err = notFinite(s.module, b, &result)
+	b, request, err := s.request(rows, good, modelprocess.Loss, seed)
+	if err != nil {
+		return 0, err
 	}
-	return result.Loss, err
+	var loss float64
+	err = s.use(ctx, func(p *modelprocess.Process, has *processState) (err error) {
+		loss, err = has.loss(ctx, p, s.dense, s.keys, b, request)
+		return err
+	})
+	return loss, err
 }
 
 // goodRows returns the numbers of the rows that have words.
@@ -209,20 +220,19 @@ func goodRows(rows *batch.CSR) (good []int) {
 	return good
 }
 
-// compute runs a task on some of the rows, and returns their batch.
-func (s *Saved) compute(ctx context.Context, rows *batch.CSR, some []int, task modelprocess.Task, seed uint64, into *modelprocess.Result) (*modelBatch, error) {
+// request returns the batch of some of the rows, and a request for it with its rows of the tables.
+func (s *Saved) request(rows *batch.CSR, some []int, task modelprocess.Task,
+	seed uint64) (*modelBatch, *modelprocess.Request, error) {
 	b := new(modelBatch)
 	b.set(s.module.Encoding, rows.Values, buffer.Map(some, func(row int) uint32 { return rows.Offsets[row] }))
 	request := b.request(s.module.Encoding, task, seed)
 	request.Tables, _ = s.keys.splitTables(make([]float32, s.keys.tableValues(b)), b)
 	for _, t := range s.keys.tables {
 		if err := s.readRows(request.Tables[t.position], &t, b.tableRows[t.dictionary]); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
-	return b, s.use(ctx, func(p *modelprocess.Process, has *processState) error {
-		return has.computeWith(ctx, p, s.dense, request, into)
-	})
+	return b, request, nil
 }
 
 // readRows copies some rows of a table to dst.

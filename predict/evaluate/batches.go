@@ -12,6 +12,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"math"
 	"slices"
 
 	"parley/internal/linalg"
@@ -196,7 +197,9 @@ func (t *batchTask) addWindow(ctx context.Context, sums *batchSums, number int, 
 	}, func(losses [2]float64) error {
 		rows := len(batches[next])
 		next++
-		sums.Batches++
+		if !math.IsNaN(losses[0]) {
+			sums.Batches++
+		}
 		sums.Loss[0].AddBatch(rows, losses[0])
 		if len(t.models) > 1 {
 			sums.Loss[1].AddBatch(rows, losses[1])

@@ -115,6 +115,7 @@ func TestOwnLoss(t *testing.T) {
 		}
 		wantRefusal(t, mean, sortedRows(t, 1, nil), options{}, "at least 2 good rows")
 		wantRefusal(t, mean, sortedRows(t, 9, map[int]string{3: "0.5,,1"}), options{}, "NaN")
+		wantRefusal(t, mean, write(t, "empty.csv", "x,y\n0.5,\n0.5,\n"), options{}, "NaN in every batch")
 		wantRefusal(t, mean, write(t, "unlabeled.csv", "x\n0.5\n0.5\n"), options{}, "y")
 	})
 }

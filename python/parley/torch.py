@@ -35,6 +35,8 @@ class TorchModel:
     def encode(self, table: Any, *, for_loss: bool = False) -> dict[str, Tensor]:
         """Return the columns of a table as the module gets them from Parley, so `module(**encode(table))` predicts.
 
+        A module whose `forward` takes one dictionary is called as `module(encode(table))`.
+
         Args:
             table: A pandas, Polars or Arrow table, or a dict of columns. Of the model's columns, those that it has are
                 encoded, so that a part of the module can run alone. Its other columns are ignored.
@@ -49,7 +51,8 @@ class TorchModel:
     def ids(self, table: str) -> list[str | None]:
         """Return the id of each row of a table that `model.tables` names. Ids are strings, also those of integers.
 
-        The first two are None: row 0 is for padding and missing ids, and row 1 for all unseen ids.
+        The first two are None: row 0 is for padding and missing ids, and row 1 for all unseen ids. So is the
+        unused row of the id 0, if that is padding.
         """
         return self._encoder.ids(table)
 
@@ -83,8 +86,10 @@ def load(path: StrPath, *, version: int | Literal["rejected"] | None = None, all
         importlib.import_module("torch")
     except ImportError as error:
         raise ParleyError(f"PyTorch cannot be imported ({error}): run pip install 'parley[torch]'") from error
-    module = make_module(code.tobytes(), info["entry_point"][0], job["run"].get("seed", 0))
-    _set_tensors(module, list(job["model"].get("tables", {})), tensors)
+    module = make_module(code.tobytes(), info["entry_point"][0], job)
+    if not any(name.startswith("_orig_mod.") for name in tensors):  # Parley trains what torch.compile has wrapped.
+        module = getattr(module, "_orig_mod", module)
+    _set_tensors(module, [table["name"] for table in job["model"]["module"].get("tables", [])], tensors)
     module.eval()
     return TorchModel(module, encoder, info)
 
@@ -94,7 +99,8 @@ def _set_tensors(module: Any, tables: list[str], saved: dict[str, NDArray[np.flo
     import torch
 
     own = dict(module.named_parameters(remove_duplicate=False)) | dict(module.named_buffers(remove_duplicate=False))
-    rows = {f"{table}.weight" for table in tables}
+    rows = {f"{table}.weight": module.get_submodule(table).weight for table in tables}
+    own |= rows  # The path of a table need not name the wrappers around it.
     found = {id(own[name]) for name in saved if name in own}
     lacking = [name for name, tensor in own.items() if tensor.requires_grad and id(tensor) not in found]
     if lacking:
@@ -114,10 +120,6 @@ def _set_tensors(module: Any, tables: list[str], saved: dict[str, NDArray[np.flo
     for table in tables:
         layer = module.get_submodule(table)
         layer.num_embeddings = len(layer.weight)
-    # Training rescales the rows of an embedding with max_norm at each lookup, but the servers keep them unscaled.
-    for layer in module.modules():
-        if isinstance(layer, (torch.nn.Embedding, torch.nn.EmbeddingBag)) and layer.max_norm is not None:
-            layer.weight.data.renorm_(layer.norm_type, 0, layer.max_norm)
 
 
 def _other_module(difference: str) -> ParleyError:

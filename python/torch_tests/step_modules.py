@@ -57,19 +57,19 @@ class Branching(Ranker):
 
 
 class Random(Ranker):
-    """Has dropout, a float64 buffer, and a draw from Python's generator, which a CUDA graph would make only once."""
+    """Has dropout, a buffer, and a draw from Python's generator, which a CUDA graph would make only once."""
 
     def __init__(self):
         super().__init__()
-        self.register_buffer("mean", torch.zeros((), dtype=torch.float64))
+        self.register_buffer("mean", torch.zeros(()))
 
     def noise(self):
         return random.random()
 
     def loss(self, out, rating):
-        self.mean = 0.9 * self.mean + 0.1 * rating.double().mean()
+        self.mean = 0.9 * self.mean + 0.1 * rating.mean()
         score = functional.dropout(out["score"], 0.1, self.training)
-        return self.noise() * functional.mse_loss(score, rating - self.mean.float())
+        return self.noise() * functional.mse_loss(score, rating - self.mean)
 
 
 class Dropout(Random):

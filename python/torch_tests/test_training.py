@@ -80,9 +80,9 @@ def test_sorting_and_noise_are_no_misuse(train, name, sign):
     assert sign * np.corrcoef(table["rating"], score.numpy())[0, 1] > 0.8
 
 
-def test_loaded_rows_keep_their_max_norm(train):
-    model = parley.torch.load(train("Limited", ratings(300), model={"tables": {"item": "item"}}).output)
-    assert model.module.item.weight.norm(dim=1).max().item() == pytest.approx(0.3, abs=1e-5)
+def test_max_norm_needs_a_single_worker(train):
+    with pytest.raises(parley.InputError, match=r"item has max_norm.* run\.workers to 1"):
+        train("Limited", ratings(300), model={"tables": {"item": "item"}}, run={"workers": 2})
 
 
 def test_the_two_tower_example(pytestconfig):

@@ -67,9 +67,9 @@ var kinds = []Kind{
 		Values: Nonnegative, Metrics: []string{"explained"}},
 
 	gradientSteps(Kind{Name: "custom", For: "your own model", RunsCode: true, tensors: namedTensors,
-		Keys: map[string]string{"torch": Optional, "command": Optional, "files": Optional, "python": Optional,
-			"tables": Optional, "lengths": Optional, "timeout": Optional, "device": Optional, "precision": Optional,
-			"weight_decay": Optional},
+		Keys: map[string]string{"torch": Optional, "args": Optional, "command": Optional, "files": Optional,
+			"python": Optional, "tables": Optional, "lengths": Optional, "timeout": Optional, "device": Optional,
+			"precision": Optional, "weight_decay": Optional},
 		Batch: 128, Dense: true, LearnsIDs: true, NoWarmStart: true, Metrics: []string{"loss"}}),
 }
 

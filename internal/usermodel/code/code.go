@@ -28,14 +28,28 @@ const MaxBytes = 1 << 30
 
 // Name returns the name that one of some files has in their archive. All paths are absolute.
 func Name(file string, files []string) string {
+	name, _ := filepath.Rel(rootOf(file, files), file) // cannot fail, since the root is above the file
+	return filepath.ToSlash(name)
+}
+
+// Parents returns the names of the last directories that lead to the root of the archive of some files. Python imports
+// a package by the name of its directory, so a copy of the files needs them too.
+func Parents(files []string) []string {
+	const most = 4 // as in src/company/team/shop
+	names := strings.Split(filepath.ToSlash(rootOf(files[0], files)), "/")
+	names = slices.DeleteFunc(names, func(name string) bool { return !filepath.IsLocal(name) || name == "." })
+	return names[max(0, len(names)-most):]
+}
+
+// rootOf returns the deepest directory that has a file and some others.
+func rootOf(file string, files []string) string {
 	root := filepath.Dir(file)
 	for _, other := range files {
 		for !isBelow(other, root) && root != filepath.Dir(root) {
 			root = filepath.Dir(root)
 		}
 	}
-	name, _ := filepath.Rel(root, file) // cannot fail, since root is above the file
-	return filepath.ToSlash(name)
+	return root
 }
 
 func isBelow(path, dir string) bool {
@@ -64,7 +78,7 @@ func add(w *zip.Writer, file, name string, room int64) error {
 	case err != nil:
 		return param.WithoutPath(err)
 	case !info.Mode().IsRegular():
-		return errors.New("is not a regular file: list each file of a directory in model.files")
+		return errors.New("is not a regular file: remove it, or name it in model.files if it is a link to a directory")
 	case info.Size() > room:
 		return fmt.Errorf("the files of a model may have %d MB in all: install large files on the nodes instead", MaxBytes>>20)
 	}

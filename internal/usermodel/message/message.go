@@ -6,6 +6,7 @@
 package message
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"unsafe"
@@ -51,6 +52,7 @@ const (
 	Initial   Type = "initial"   // send the values of all tensors
 	Gradients Type = "gradients" // compute a batch's loss and gradients, in training mode
 	Loss      Type = "loss"      // compute a batch's loss, in evaluation mode
+	Inspect   Type = "inspect"   // check on a batch that a PyTorch module would train as in PyTorch
 	Outputs   Type = "outputs"   // compute a batch's outputs, in evaluation mode
 )
 
@@ -75,6 +77,9 @@ type Header struct {
 	// Seed is that of the model's initial values in Start, and that of its random numbers in a batch.
 	Seed uint64 `json:"seed,omitempty"`
 	Rows int    `json:"rows,omitempty"` // of a batch
+
+	// Single says in Inspect that the job has one worker, which takes the optimizer's steps.
+	Single bool `json:"single,omitempty"`
 
 	// Tables and Columns are those that the job names, in Start.
 	Tables  []string `json:"tables,omitempty"`
@@ -104,6 +109,15 @@ type Header struct {
 type Torch struct {
 	File string `json:"file"` // relative to the working directory
 	Name string `json:"name"`
+	// Args are the keyword arguments with which Name is called.
+	Args map[string]json.RawMessage `json:"args,omitempty"`
+	// Parents is the number of directories above the working directory that are a part of the private copy.
+	Parents int `json:"parents,omitempty"`
+	// Tables is model.tables, and Read has the columns that data.read makes numbers.
+	Tables map[string][]string `json:"tables,omitempty"`
+	Read   []string            `json:"read,omitempty"`
+	// Earlier says that the job is of a release up to 0.7.0, and that the module must be described as it was then.
+	Earlier bool `json:"earlier,omitempty"`
 	// Paths has the user's own path of each file in the working directory, for tracebacks.
 	Paths map[string]string `json:"paths,omitempty"`
 	// Device and Precision are the job keys of these names.

@@ -27,7 +27,8 @@ func (p *Process) describe(ctx context.Context) error {
 	start := message.Header{Type: message.Start, Seed: program.Seed, Tables: program.Tables, Columns: program.Columns}
 	if program.TorchFile != "" {
 		start.Torch = &message.Torch{File: program.TorchFile, Name: program.TorchName, Paths: program.Paths,
-			Precision: program.Precision}
+			Precision: program.Precision, Args: program.Args, Parents: program.Parents, Tables: program.TableColumns,
+			Read: program.Read, Earlier: program.Earlier}
 		if program.OnGPU {
 			start.Torch.Device = "cuda"
 		}
@@ -101,7 +102,10 @@ func checkArguments(arguments []usermodel.Argument) error {
 func checkTables(tables []usermodel.Table, wanted []string) error {
 	var names []string
 	for _, t := range tables {
-		names = append(names, t.Name)
+		// The embeddings of a ModuleDict have one entry together.
+		if entry := strings.TrimSuffix(t.Name, "."+t.Column); t.Column == "" || !slices.Contains(names, entry) {
+			names = append(names, entry)
+		}
 		if t.Width < 1 || t.Width > maxWidth {
 			return fmt.Errorf("the table %.64q has the width %d, which must be from 1 to %d", t.Name, t.Width, maxWidth)
 		}
@@ -119,7 +123,8 @@ func checkTables(tables []usermodel.Table, wanted []string) error {
 			return fmt.Errorf("the model has the table %.64q: add it to model.tables, with the columns that index it", name)
 		}
 	}
-	if !slices.Equal(names, wanted) {
+	byName := func(a, b usermodel.Table) int { return strings.Compare(a.Name, b.Name) }
+	if len(names) != len(wanted) || !slices.IsSortedFunc(tables, byName) {
 		return fmt.Errorf("the model describes its tables as %q, and must do so in the order %q", names, wanted)
 	}
 	return nil

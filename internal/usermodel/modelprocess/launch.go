@@ -109,6 +109,13 @@ func launch(pool *Pool) (*Process, error) {
 	if pool.program.TorchFile == "" && len(pool.program.Command) == 0 {
 		return nil, param.Errorf(param.Invalid, "the model has neither model.torch nor model.command")
 	}
+	program := pool.program
+	if dir := pool.options.Dir; dir != nil {
+		var err error
+		if program.Dir, err = dir(); err != nil {
+			return nil, err
+		}
+	}
 	ours, theirs, err := openPipes()
 	if err != nil {
 		return nil, err
@@ -116,6 +123,7 @@ func launch(pool *Pool) (*Process, error) {
 	defer theirs.close()
 	p := &Process{
 		pool:     pool,
+		program:  &program,
 		requests: ours.requests,
 		replies:  ours.replies,
 		writer:   message.NewWriter(ours.requests),
@@ -156,7 +164,7 @@ func (p *Process) run(ours, theirs pipes, started chan<- error) {
 	}
 	cmd, err := p.execute(theirs, device)
 	if err != nil {
-		started <- p.pool.program.startError(err)
+		started <- p.program.startError(err)
 		return
 	}
 	p.pid = cmd.Process.Pid
@@ -201,7 +209,7 @@ func (p *Process) execute(theirs pipes, device string) (*exec.Cmd, error) {
 	// A program that was just unpacked is busy while a child that was forked meanwhile still has it open for writing.
 	const tries, pause = 50, 20 * time.Millisecond
 	for try := 1; ; try++ {
-		cmd := p.pool.program.command(device)
+		cmd := p.program.command(device)
 		cmd.Stdout = theirs.output
 		cmd.Stderr = theirs.output
 		cmd.ExtraFiles = []*os.File{theirs.requests, theirs.replies}

@@ -10,6 +10,7 @@ package modelprocess
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -24,12 +25,18 @@ type Program struct {
 	Dir string
 	// TorchFile is relative to Dir, and TorchName makes the module. Both are empty with Command.
 	TorchFile, TorchName string
-	Python               string // "" is python3
-	OnGPU                bool   // each process of the module gets a GPU
-	Precision            string // model.precision
-	Command              []string
-	Seed                 uint64   // run.seed, under which the model is made
-	Tables               []string // the sorted keys of model.tables
+	// Args, Parents, TableColumns, Read and Earlier are as in message.Torch.
+	Args         map[string]json.RawMessage
+	Parents      int
+	TableColumns map[string][]string
+	Read         []string
+	Earlier      bool
+	Python       string // "" is python3
+	OnGPU        bool   // each process of the module gets a GPU
+	Precision    string // model.precision
+	Command      []string
+	Seed         uint64   // run.seed, under which the model is made
+	Tables       []string // the sorted keys of model.tables
 	// Columns are those that the job names in tables, lengths and features. A **kwargs of forward gets those that no
 	// argument names.
 	Columns []string
@@ -49,6 +56,8 @@ type Options struct {
 	// Print gets what the processes print, one line at a time. Lines of a flood are left out. It also gets a line when
 	// a process is replaced in the middle of its work. It may be nil.
 	Print func(line string)
+	// Dir returns the working directory of a new process, in place of Program.Dir. It may be nil.
+	Dir func() (string, error)
 	// Started is called for each new process before its first use. It may be nil.
 	Started func(ctx context.Context, p *Process) error
 	// MemoryLimit returns the most resident bytes of one process with its children. There is no limit if it is nil or

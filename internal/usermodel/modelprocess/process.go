@@ -21,6 +21,7 @@ type Process struct {
 	Loaded any
 
 	pool    *Pool
+	program *Program // that of the pool, with the directory of this process
 	pid     int
 	module  *usermodel.Module
 	runtime string

@@ -75,11 +75,18 @@ def hint_for(error: BaseException) -> str:
     """Returns advice for an exception that one of Parley's conventions has probably caused."""
     text = str(error)
     if isinstance(error, ModuleNotFoundError):
-        return f"list your own Python files in model.files, and install packages for {sys.executable} (model.python)."
+        return (
+            f"list your own files or packages in model.files, and install packages for {sys.executable} (model.python)."
+        )
     if isinstance(error, FileNotFoundError):
         return "the model runs in a private copy of its files. List every file that it reads in model.files."
     if isinstance(error, ImportError) and "relative import" in text:
-        return "the model's file is not imported as part of a package. Import your other files by their plain names."
+        return "list the directory of the whole package in model.files."
+    if isinstance(error, KeyError):
+        return (
+            'a dictionary of columns has those that the function\'s own source names, as in batch["price"], and those '
+            "of model.tables, model.lengths and data.features. That of the loss also has the numbers of data.read."
+        )
     if is_full(error):
         return (
             "the GPU is full. Lower run.batch, or run.steps, which is the number of batches whose rows it holds at "

@@ -1,18 +1,25 @@
-"""Makes the user's module, and finds the columns that its functions take."""
+"""Imports the user's file, and makes the module."""
 
 from __future__ import annotations
 
+import contextlib
+import importlib
 import importlib.machinery
 import importlib.util
 import inspect
 import os
 import random
+import re
 import sys
+from pathlib import Path
 from typing import Any
 
 import torch
 
 from .errors import UsageError, listed
+from .protocol import Header
+
+RELATIVE_IMPORT = re.compile(rb"^\s*from\s+\.", re.MULTILINE)
 
 
 def seed_all(seed: int) -> None:
@@ -24,16 +31,43 @@ def seed_all(seed: int) -> None:
         numpy.random.seed(seed % 2**32)
 
 
-def import_file(file: str) -> Any:
-    """Imports the user's file under its own name, so that its siblings can import it too."""
-    path = os.path.abspath(file)
-    sys.path[:0] = dict.fromkeys([os.path.dirname(path), os.getcwd()])
+def import_file(file: str, parents: int = 0) -> Any:
+    """Imports the user's file. So many directories above the working directory are a part of the private copy."""
+    path, root = Path(file).absolute(), Path.cwd()
+    above = [*path.parents][: len(Path(file).parts) + parents] if parents else []
+    sys.path[:0] = dict.fromkeys([str(path.parent), str(root)])
+    sys.path += [str(directory) for directory in above if str(directory) not in sys.path]
     sys.argv = [file]
     sys.dont_write_bytecode = True
-    name = os.path.splitext(os.path.basename(path))[0]
+    name = name_in_package(path, root) if parents else ""
+    return importlib.import_module(name) if name else import_alone(path)
+
+
+def name_in_package(path: Path, root: Path) -> str:
+    """Returns the full name of a file that is in a package, and makes that importable. Other files have the name ""."""
+    if path.suffix != ".py":
+        return ""
+    top = path
+    while (top.parent / "__init__.py").is_file():
+        top = top.parent
+    parts = path.with_suffix("").relative_to(top.parent).parts
+    if top != path and not any("." in part for part in parts) and parts[0] not in sys.modules:
+        sys.path.insert(0, str(top.parent))  # before shop/shop.py, and before an installed version of the package
+        return ".".join(parts)
+    if not RELATIVE_IMPORT.search(path.read_bytes()):
+        return ""
+    spec = importlib.machinery.ModuleSpec("parley_model", None, is_package=True)
+    spec.submodule_search_locations = [str(root)]
+    sys.modules[spec.name] = importlib.util.module_from_spec(spec)
+    return ".".join((spec.name, *path.with_suffix("").relative_to(root).parts))
+
+
+def import_alone(path: Path) -> Any:
+    """Imports a file under its own name, so that its siblings can import it too."""
+    name = path.stem
     if name in sys.modules or "." in name:
         name = "parley_model"
-    loader = importlib.machinery.SourceFileLoader(name, path)
+    loader = importlib.machinery.SourceFileLoader(name, os.fspath(path))
     spec = importlib.util.spec_from_file_location(name, path, loader=loader)
     assert spec is not None
     source = importlib.util.module_from_spec(spec)
@@ -42,9 +76,30 @@ def import_file(file: str) -> Any:
     return source
 
 
-def make_module(file: str, name: str, seed: int) -> torch.nn.Module:
+def make_module(settings: Header, seed: int, recorder: Any = None) -> torch.nn.Module:
+    """Makes the module of the field torch of the request start. recorder is a context for the call that does so."""
+    name, arguments = settings["name"], settings.get("args", {})
     seed_all(seed)
-    source = import_file(file)
+    make = maker_in(import_file(settings["file"], settings.get("parents", 0)), name)
+    try:
+        inspect.signature(make).bind(**arguments)
+    except TypeError as error:
+        raise UsageError(
+            f"{name} cannot be called with model.args ({error}): correct them, or give its arguments defaults",
+            make.__init__ if isinstance(make, type) else make,  # type: ignore[misc]
+        ) from None
+    seed_all(seed)
+    with recorder or contextlib.nullcontext():
+        module = make(**arguments)
+    if isinstance(module, torch.jit.ScriptModule):
+        raise UsageError(f"{name}() returns TorchScript: remove torch.jit.script or torch.jit.trace", make)
+    if not isinstance(module, torch.nn.Module):
+        raise UsageError(f"{name}() returns {type(module).__name__}, and must return a torch.nn.Module", make)
+    # The wrapper of torch.compile hides the arguments of forward, and renames the tensors.
+    return module if settings.get("earlier") else getattr(module, "_orig_mod", module)
+
+
+def maker_in(source: Any, name: str) -> Any:
     make = getattr(source, name, None)
     if isinstance(make, torch.nn.Module):
         raise UsageError(f"{name} is a module that is already made: name its class, or a function that makes it")
@@ -55,57 +110,4 @@ def make_module(file: str, name: str, seed: int) -> torch.nn.Module:
             if isinstance(value, type) and issubclass(value, torch.nn.Module) and value.__module__ == source.__name__
         ]
         raise UsageError(f"there is no class or function {name}: correct model.torch (its modules: {listed(classes)})")
-    try:
-        inspect.signature(make).bind()
-    except TypeError as error:
-        raise UsageError(
-            f"{name} must make the module without arguments ({error}): give them defaults, "
-            "or name a function in model.torch that passes them",
-            make.__init__ if isinstance(make, type) else make,  # type: ignore[misc]
-        ) from None
-    seed_all(seed)
-    module = make()
-    if not isinstance(module, torch.nn.Module):
-        raise UsageError(f"{name}() returns {type(module).__name__}, and must return a torch.nn.Module", make)
-    return module
-
-
-class Function:
-    """The columns that forward or loss takes."""
-
-    def __init__(self, function: Any, is_loss: bool) -> None:
-        self.function = function.forward if isinstance(function, torch.nn.Module) else function
-        parameters = list(inspect.signature(self.function).parameters.values())
-        if is_loss:
-            if not parameters or parameters[0].kind in (parameters[0].KEYWORD_ONLY, parameters[0].VAR_KEYWORD):
-                raise UsageError("loss must first take what forward returns, as in loss(self, out, label)", function)
-            del parameters[0]
-        if any(p.kind == p.POSITIONAL_ONLY for p in parameters):
-            raise UsageError("columns are passed by name: remove the / from the arguments", function)
-        self.takes_rest = any(p.kind == p.VAR_KEYWORD for p in parameters)
-        # Each column has whether it is optional.
-        self.columns = {
-            p.name: p.default is not p.empty for p in parameters if p.kind not in (p.VAR_KEYWORD, p.VAR_POSITIONAL)
-        }
-
-
-def functions_of(module: torch.nn.Module, columns: list[str]) -> tuple[Function, Function]:
-    kind = type(module).__name__
-    if getattr(module.forward, "__func__", None) is torch.nn.Module.forward:
-        raise UsageError(f"{kind} has no method forward: add one whose arguments name columns")
-    if not callable(getattr(module, "loss", None)):
-        raise UsageError(
-            f"{kind} has no method loss: add one such as loss(self, out, label), which gets what forward returns "
-            "and the columns that it names, and returns the mean loss of the batch"
-        )
-    forward = Function(module.forward, is_loss=False)
-    loss = Function(module.loss, is_loss=True)
-    if forward.takes_rest:
-        forward.columns.update({name: False for name in columns if name not in {**forward.columns, **loss.columns}})
-    if not forward.columns:
-        raise UsageError(
-            "forward takes no column: name columns as its arguments. "
-            "A **kwargs gets those of model.tables, model.lengths and data.features",
-            forward.function,
-        )
-    return forward, loss
+    return make

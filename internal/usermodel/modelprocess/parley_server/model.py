@@ -10,9 +10,22 @@ import torch
 
 from .device import Device
 from .errors import UsageError
-from .loading import functions_of, make_module
+from .functions import functions_of
+from .initializers import Recorder
+from .inspection import inspect_model
+from .loading import make_module
 from .protocol import Arrays, Header, read_arrays
-from .tensors import Table, check_parameter, check_tensor, dense_tensors, gradient_of, limited_weights, plain, slots_of
+from .tables import find_tables
+from .tensors import (
+    check_parameter,
+    check_tensor,
+    dense_tensors,
+    first_overlap,
+    gradient_of,
+    limited_weights,
+    plain,
+    slots_of,
+)
 
 
 def named_outputs(name: str, value: object) -> Iterator[tuple[str, torch.Tensor]]:
@@ -35,17 +48,22 @@ class Model:
     """The user's module, with what Parley knows of it."""
 
     def __init__(self, start: Header) -> None:
-        self.device = Device(start["torch"].get("device", "cpu"), start["torch"].get("precision", "float32"))
-        self.module: Any = make_module(start["torch"]["file"], start["torch"]["name"], start.get("seed", 0))
+        settings = start["torch"]
+        is_earlier = settings.get("earlier", False)
+        self.device = Device(settings.get("device", "cpu"), settings.get("precision", "float32"))
+        recorder = Recorder(settings.get("args", {})) if start.get("tables") and not is_earlier else None
+        self.module: Any = make_module(settings, start.get("seed", 0), recorder)
         torch.set_num_threads(1)  # the user's file may have asked for more
-        self.forward, self.loss = functions_of(self.module, start.get("columns", []))
         for name, holder, key in slots_of(self.module):
             check_tensor(name, holder[key])
-        self.tables = {name: Table(self.module, name) for name in start.get("tables", [])}
-        self.check_distinct_tables()
+        self.tables = find_tables(self.module, start, recorder)
+        ids = {column for table in self.tables.values() for column in table.columns}
+        self.forward, self.loss = functions_of(self.module, sorted({*start.get("columns", []), *ids}), ids, settings)
+        self.overlap = first_overlap(self.module)
         for table in self.tables.values():
             table.discard_weight()
-        dense = dense_tensors(self.module, list(self.tables.values()), self.device.kind)
+        weights = [table.layer.weight for table in self.tables.values()]
+        dense = dense_tensors(self.module, weights, self.device.kind, is_earlier)
         self.device.move_attributes(self.module)
         self.tensors = {d.name: d for d in dense if d.role is not None}
         self.constants = [d for d in dense if d.is_constant]
@@ -59,15 +77,6 @@ class Model:
         ]
         self.training: bool | None = None
         self.batches = {False: 0, True: 0}  # by the mode
-
-    def check_distinct_tables(self) -> None:
-        names: dict[int, str] = {}
-        for name, table in self.tables.items():
-            first = names.setdefault(id(table.layer), name)
-            if first != name:
-                raise UsageError(
-                    f"{first} and {name} are one embedding: name it once in model.tables, with all columns"
-                )
 
     def describe(self) -> Header:
         forward, loss = self.forward.columns, self.loss.columns
@@ -135,6 +144,9 @@ class Model:
         task = header["type"]
         if task == "initial":
             return [("tensor/" + name, dense.received) for name, dense in self.tensors.items()]
+        if task == "inspect":
+            inspect_model(self, header, inputs)
+            return []
         training = task == "gradients"
         for dense in self.variables:
             dense.restore()
@@ -152,7 +164,8 @@ class Model:
             dense.check_unchanged(thoroughly=count & (count - 1) == 0)  # at the powers of two
 
     def call_forward(self, inputs: dict[str, torch.Tensor]) -> object:
-        return self.module(**{name: inputs[name] for name in self.forward.columns if name in inputs})
+        columns = {name: inputs[name] for name in self.forward.columns if name in inputs}
+        return self.module(**self.forward.arguments(columns))
 
     def outputs(self, inputs: dict[str, torch.Tensor]) -> Arrays:
         with self.device.forward_pass(training=False):
@@ -183,7 +196,7 @@ class Model:
             if name in inputs
         }
         with self.device.forward_pass(training):
-            loss = self.module.loss(self.call_forward(inputs), **columns)
+            loss = self.module.loss(self.call_forward(inputs), **self.loss.arguments(columns))
         self.check_loss(loss, training)
         return loss
 

@@ -12,7 +12,8 @@ from collections.abc import Iterator
 import torch
 
 from .model import Model
-from .tensors import Dense, Table, changed_parameter
+from .tables import Table
+from .tensors import Dense, changed_parameter
 
 # Each parameter begins at a multiple of so many floats, like a new tensor, since kernels are slower otherwise.
 ALIGNMENT = 64

@@ -209,7 +209,9 @@ class Stepper:
         if self.careful:
             self.check_unchanged(weights, table_weights, sizes)
             self.not_finite = self.first_not_finite(loss, gradients[1:], sizes)
-        else:
+        # A mean over no rows is NaN, but has finite gradients. PyTorch takes such a step.
+        loss = loss.where(~loss.isnan(), 0)
+        if not self.careful:
             total = torch.stack([values.sum() for values in gradients + buffers]).sum()
             loss = loss.where(total.isfinite() & ~torch.stack(changed).any(), math.nan)
 
@@ -231,9 +233,10 @@ class Stepper:
 
     def first_not_finite(self, loss: torch.Tensor, table_gradients: Tensors, sizes: list[list[int]]) -> str:
         """Names the first result of a batch that has NaN or infinity, or returns ""."""
-        named = [("its loss", loss)]
+        named = []
         for group, gradient, own in zip(self.groups, table_gradients, sizes):
             named += [(f"the gradient of {t.name}", part) for t, part in zip(group.tables, gradient.split(own))]
         named += [(f"the gradient of {p.name}", part) for p, part in zip(self.dense.parameters, self.dense.gradients)]
         named += [(f"the buffer {buffer.name}", buffer.memory) for buffer in self.buffers]
-        return next((name for name, values in named if not values.isfinite().all()), "")
+        first = next((name for name, values in named if not values.isfinite().all()), "")
+        return "its loss" if loss.isinf() or (first and loss.isnan()) else first

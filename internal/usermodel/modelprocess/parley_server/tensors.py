@@ -1,4 +1,4 @@
-"""The tables, parameters and buffers of a module, and the rules that they must follow."""
+"""The dense parameters and buffers of a module, and the rules that they must follow."""
 
 from __future__ import annotations
 
@@ -8,8 +8,9 @@ from collections.abc import Iterator
 from typing import Any
 
 import torch
+from torch.multiprocessing.reductions import StorageWeakRef
 
-from .errors import UsageError, listed
+from .errors import UsageError
 from .protocol import memory_of
 
 
@@ -44,100 +45,6 @@ def check_tensor(name: str, tensor: torch.Tensor) -> None:
         raise UsageError(f"the parameter {name} is sparse: convert it with .to_dense()")
 
 
-def find_embedding(module: torch.nn.Module, name: str) -> Any:
-    kinds = (torch.nn.Embedding, torch.nn.EmbeddingBag)
-    try:
-        layer = module.get_submodule(name)
-    except AttributeError:
-        layer = None
-    if not isinstance(layer, kinds):
-        found = "the module does not have" if layer is None else f"is a {type(layer).__name__} and no embedding"
-        names = [key for key, value in module.named_modules() if isinstance(value, kinds)]
-        raise UsageError(
-            f"model.tables names {name}, which {found}: name an nn.Embedding or nn.EmbeddingBag "
-            f"(the module's embeddings: {listed(names)})"
-        )
-    return layer
-
-
-def initial_distribution(values: torch.Tensor) -> tuple[float, float]:
-    """Returns the mean and the spread with which a table's rows are drawn.
-
-    They are rounded, since the last bits of random numbers and of sums depend on the instruction set.
-    """
-    if values.numel() == 0:
-        return 0.0, 0.1
-    step = max(1, values.numel() >> 20)  # a million values are enough, and bound the copy
-    sample = values[::step].double()
-    count = sample.numel()
-    mean = sample.mean().item()
-    spread = (sample - mean).square().mean().sqrt().item()
-    if count == 1:
-        is_significant = math.isclose(mean, float(f"{mean:.3g}"), rel_tol=1e-7)  # a person has chosen a round number
-    else:
-        is_significant = spread == 0 or (count >= 8 and abs(mean) > 5 * spread / math.sqrt(count))
-    if not is_significant:
-        mean, spread = 0.0, math.hypot(mean, spread)
-    return float(f"{mean:.7g}"), float(f"{spread:.3g}")
-
-
-class Table:
-    """An embedding whose weight is replaced by the rows of each batch."""
-
-    def __init__(self, module: torch.nn.Module, name: str) -> None:
-        self.name = name
-        self.layer = find_embedding(module, name)
-        weight = self.layer._parameters.get("weight")
-        self.check(module, weight)
-        padded = self.layer.padding_idx == 0
-        mean, spread = initial_distribution(weight.detach()[int(padded) :])
-        if not math.isfinite(mean + spread):
-            raise UsageError(f"the table {name} starts with NaN or infinite weights: initialize it")
-        self.description = {"name": name, "width": weight.shape[1], "mean": mean, "spread": spread, "padded": padded}
-        # A batch has only rows that it uses, so a dense gradient is the smaller one.
-        self.layer.sparse = False
-        # Each batch has a new weight, which must get the hooks of the module's own.
-        self.gradient_hooks = list((weight._backward_hooks or {}).values())
-        # The ids of the batch's lookups that lead to a gradient.
-        self.looked_up: list[torch.Tensor] = []
-        self.layer.register_forward_hook(self.note_lookup)
-
-    def note_lookup(self, layer: object, arguments: tuple[torch.Tensor, ...], rows: torch.Tensor) -> None:
-        if arguments and rows.requires_grad:
-            rows.register_hook(lambda _: self.looked_up.append(arguments[0]))
-
-    def check(self, module: torch.nn.Module, weight: torch.Tensor | None) -> None:
-        name = self.name
-        leave_out = "leave it out of model.tables"
-        if weight is None:
-            raise UsageError(f"the weight of the table {name} is computed, as by a parametrization: {leave_out}")
-        if not weight.requires_grad:
-            raise UsageError(f"the table {name} is frozen, but Parley draws and trains a table's rows: {leave_out}")
-        if self.layer.padding_idx not in (None, 0):
-            raise UsageError(
-                f"the table {name} has padding_idx={self.layer.padding_idx}, but Parley pads with 0: use padding_idx=0"
-            )
-        for other, holder, key in slots_of(module):
-            is_own = holder is self.layer._parameters and key == "weight"
-            if not is_own and (holder[key] is weight or shares_memory(holder[key], weight)):
-                raise UsageError(
-                    f"the weight of the table {name} is tied to {other}, but a batch has only some of a table's rows: "
-                    f"{leave_out}, or use the one embedding for all its columns"
-                )
-
-    def discard_weight(self) -> None:
-        """Frees the initial weights. A reference that the module has kept to them then fails, and is not stale."""
-        self.layer.weight.data = self.layer.weight.new_empty((0, self.description["width"]))
-
-    def load(self, rows: torch.Tensor) -> None:
-        self.weight = torch.nn.Parameter(rows)
-        self.looked_up = []
-        for hook in self.gradient_hooks:
-            self.weight.register_hook(hook)
-        self.layer._parameters["weight"] = self.weight
-        self.layer.num_embeddings = rows.shape[0]
-
-
 def limited_weights(module: torch.nn.Module) -> set[int]:
     """Returns the ids of the weights of embeddings with max_norm. Their rows are rescaled in place by each lookup."""
     layers = [m for m in module.modules() if isinstance(m, (torch.nn.Embedding, torch.nn.EmbeddingBag))]
@@ -161,7 +68,7 @@ def shares_memory(a: torch.Tensor, b: torch.Tensor) -> bool:
     return bool(a.layout == b.layout == torch.strided and a.numel() > 0 and a.data_ptr() == b.data_ptr())
 
 
-def role_of(name: str, tensor: torch.Tensor) -> str | None:
+def role_of(name: str, tensor: torch.Tensor, is_earlier: bool) -> str | None:
     """Returns the role of a dense tensor, or None if a saved model cannot hold it and the module must make it."""
     is_parameter = isinstance(tensor, torch.nn.Parameter)
     if tensor.layout != torch.strided or tensor.is_complex() or tensor.is_quantized:
@@ -180,6 +87,8 @@ def role_of(name: str, tensor: torch.Tensor) -> str | None:
         return "parameter"
     if not is_finite:
         return None  # such as an attention mask, whose changes could not be averaged
+    if tensor.dtype == torch.float64 and not is_earlier and not torch.equal(values.double(), tensor):
+        return None  # releases up to 0.7.0 have rounded it
     return "frozen" if is_parameter else "buffer"
 
 
@@ -191,13 +100,17 @@ def is_aligned(tensor: torch.Tensor) -> bool:
 class Dense:
     """A parameter or buffer outside the tables."""
 
-    def __init__(self, name: str, holder: dict[str, Any], key: str, device: str) -> None:
+    def __init__(self, name: str, holder: dict[str, Any], key: str, device: str, is_earlier: bool) -> None:
         self.name = name
         self.holder = holder
         self.key = key
         self.tensor: torch.Tensor = holder[key]
-        self.role = role_of(name, self.tensor)
+        self.role = role_of(name, self.tensor, is_earlier)
         self.is_constant = self.role in ("frozen", None)
+        # Where the module has made a tensor that changes. A view of that would keep the initial values.
+        self.first_memory = None
+        if not self.is_constant and self.tensor.numel() > 0:
+            self.first_memory = StorageWeakRef(self.tensor.untyped_storage())
         if self.tensor.device.type != device:
             self.tensor.data = self.tensor.data.to(device)
         # A tensor that changes must share no memory, and the order of a kernel's sums depends on the alignment.
@@ -242,7 +155,7 @@ class Dense:
         if changed:
             raise UsageError(
                 f"a batch has changed {self.name}, which Parley keeps constant: to have its changes averaged over "
-                "the workers, make it a buffer of finite floating-point numbers (register_buffer)"
+                "the workers, make it a buffer of finite float32 numbers (register_buffer)"
             )
 
     def result(self) -> torch.Tensor:
@@ -277,9 +190,9 @@ def gradient_of(parameter: torch.Tensor) -> torch.Tensor:
     return torch.zeros(parameter.shape, dtype=torch.float32) if gradient is None else plain(gradient)
 
 
-def dense_tensors(module: torch.nn.Module, tables: list[Table], device: str) -> list[Dense]:
+def dense_tensors(module: torch.nn.Module, tables: list[torch.Tensor], device: str, is_earlier: bool) -> list[Dense]:
     """Moves the tensors outside the tables to a device, and returns them, a tied one under its first name."""
-    seen = {id(table.layer.weight) for table in tables}
+    seen = {id(weight) for weight in tables}
     slots = []
     by_address: dict[int, tuple[str, torch.Tensor]] = {}
     for name, holder, key in slots_of(module):
@@ -295,4 +208,23 @@ def dense_tensors(module: torch.nn.Module, tables: list[Table], device: str) -> 
                     f"the parameters {first} and {name} share their memory: to tie them, use the one Parameter in "
                     "both places, and otherwise copy one with .clone()"
                 )
-    return [Dense(*slot, device) for slot in slots]
+    return [Dense(*slot, device, is_earlier) for slot in slots]
+
+
+def first_overlap(module: torch.nn.Module) -> tuple[str, str] | None:
+    """Returns the names of a trained parameter and of another parameter or buffer whose bytes lie within its own."""
+    spans = {}
+    for name, holder, key in slots_of(module):
+        tensor = holder[key]
+        if tensor.layout == torch.strided and tensor.numel() > 0:
+            last = sum((length - 1) * stride for length, stride in zip(tensor.shape, tensor.stride()))
+            end = tensor.data_ptr() + (last + 1) * tensor.element_size()
+            spans[id(tensor)] = (tensor.data_ptr(), end, name, tensor.requires_grad)
+    reaching: list[tuple[int, str, bool]] = []
+    for begin, end, name, is_trained in sorted(spans.values()):
+        reaching = [span for span in reaching if span[0] > begin]
+        for _, other, is_other_trained in reaching:
+            if is_trained or is_other_trained:
+                return other, name
+        reaching.append((end, name, is_trained))
+    return None

@@ -46,10 +46,10 @@ class Base(nn.Module):
         return out.mean()
 
 
-def start(make: Callable[[], Any], name: str = "make", **fields: Any) -> Any:
+def start(make: Callable[[], Any], name: str = "make", settings: dict[str, Any] | None = None, **fields: Any) -> Any:
     vars(builtins)["make_test_module"] = make
     sys.modules.pop("modules", None)
-    return Model({"torch": {"file": "modules.py", "name": name}, **fields})
+    return Model({"torch": {"file": "modules.py", "name": name, **(settings or {})}, **fields})
 
 
 def changing(change: Callable[[Any], Any], **attributes: Any) -> Any:
@@ -86,6 +86,30 @@ class Description(unittest.TestCase):
         want = [("a", 0, 0), ("b", 0, 1), ("c", 0, 0), ("z", 0, 0), ("d", 1, 0), ("e", 1, 1)]
         self.assertEqual(got, want)
 
+    def test_dictionaries(self) -> None:
+        def forward(inputs: Any) -> Any:
+            return inputs["price"], inputs.get("boost")
+
+        def loss(out: Any, batch: Any) -> Any:
+            return batch["class"], batch["id"]
+
+        def arguments(**settings: Any) -> list[tuple[str, bool, bool]]:
+            settings |= {"read": ["weight"], "tables": {"t": ["id"]}}
+            module = Base(forward=forward, loss=loss, t=nn.ModuleDict({k: nn.Embedding(2, 1) for k in ("id", "other")}))
+            model = start(lambda: module, settings=settings, columns=["class", "z"], tables=["t"])
+            self.assertEqual([(t["name"], t["column"]) for t in model.describe()["tables"]], [("t.id", "id")])
+            return [(a["name"], a["loss_only"], a["optional"]) for a in model.describe()["arguments"]]
+
+        want = [("boost", 0, 1), ("price", 0, 0), ("id", 0, 0), ("z", 0, 0), ("class", 1, 0), ("weight", 1, 0)]
+        self.assertEqual(arguments(), want)
+        self.assertEqual(arguments(earlier=True), [("inputs", 0, 0), ("batch", 1, 0)])
+
+    def test_float64_buffer_is_rounded_only_in_earlier_releases(self) -> None:
+        for earlier in (False, True):
+            origin = torch.tensor(1_700_000_001, dtype=torch.float64)
+            model = start(lambda: Base({"origin": origin}), settings={"earlier": earlier})  # noqa: B023
+            self.assertEqual("origin" in model.tensors, earlier)
+
     def test_roles(self) -> None:
         def make() -> Base:
             buffers = {
@@ -113,9 +137,10 @@ class Description(unittest.TestCase):
         want = Base().linear.weight.tolist()
         self.assertEqual(answer(start(Base, seed=7), "initial")["tensor/linear.weight"], want)
 
-    def test_distribution_of_tables(self) -> None:
+    def test_distribution_of_tables_in_earlier_releases(self) -> None:
         def distribution(layer: nn.Module) -> tuple[float, float]:
-            table = start(lambda: Base(t=nn.ModuleList([layer])), tables=["t.0"]).describe()["tables"][0]
+            model = start(lambda: Base(t=nn.ModuleList([layer])), settings={"earlier": True}, tables=["t.0"])
+            table = model.describe()["tables"][0]
             return table["mean"], table["spread"]
 
         self.assertEqual(distribution(embedding([[0, 0], [0.1, 0.1]], padding_idx=0)), (0.1, 0))
@@ -161,7 +186,7 @@ class Description(unittest.TestCase):
             with self.subTest(want):
                 self.assertIn(want, message_of(lambda: start(make, tables=tables)))  # noqa: B023
         self.assertIn("its modules: Failing", message_of(lambda: start(Base, "Missing")))
-        self.assertRegex(message_of(lambda: start(Base, "needs_size")), r"^own/modules.py:\d+: .* without arguments")
+        self.assertRegex(message_of(lambda: start(Base, "needs_size")), r"^own/modules.py:\d+: .* with model.args")
 
     def test_syntax_error_has_its_line(self) -> None:
         with tempfile.TemporaryDirectory() as directory:
@@ -266,6 +291,82 @@ class Batches(unittest.TestCase):
         bag = nn.EmbeddingBag(2, 2)
         self.assertIn("not in model.tables", message_of(lambda: bag(X.long())))
         self.assertIn("arrives as float32", message_of(lambda: nn.functional.cross_entropy(X, X[0])))
+
+
+class Inspection(unittest.TestCase):
+    def refusal(self, make: Callable[[], Any], tables: tuple[str, ...] = ()) -> str:
+        def inspect() -> None:
+            model = start(make, tables=list(tables))
+            for table in model.tables.values():
+                table.load(torch.ones(2, table.description["width"]))
+            model.answer({"type": "inspect"}, {"x": X})
+
+        return message_of(inspect)
+
+    def test_habits(self) -> None:
+        def with_forward(forward: Callable[[Any, Tensor], Any], **attributes: Any) -> Callable[[], Any]:
+            module = Base(**attributes)
+            vars(module)["forward"] = lambda x: forward(module, module.linear(x))
+            return lambda: module
+
+        def view_of_buffer(changes: bool) -> Callable[[], Any]:
+            values = torch.zeros(2)
+            return with_forward(
+                lambda m, h: h + m.head + m.b.add_(changes).sum(), buffers={"b": values}, head=values[:1]
+            )
+
+        class Lightning(Base):
+            def configure_optimizers(self) -> None: ...
+
+        class WithoutOptimizer(Lightning):
+            configure_optimizers = None  # type: ignore[assignment]
+
+        functional = nn.functional
+        total = {"total": torch.zeros((), dtype=torch.float64)}
+        cases = [
+            ("dropout stays on", with_forward(lambda m, h: nn.Dropout(0.5)(h))),
+            ("dropout stays on", with_forward(lambda m, h: functional.dropout(h))),
+            ("dropout stays on", with_forward(lambda m, h: m.listed[0](h), listed=[nn.AlphaDropout()])),
+            (
+                "dropout stays on",
+                with_forward(lambda m, h: functional.scaled_dot_product_attention(h, h, h, None, 0.1)),
+            ),
+            ("no error", with_forward(lambda m, h: m.drop(functional.dropout(h, 0.5, m.training)), drop=nn.Dropout())),
+            ("ignore configure_optimizers", Lightning),
+            ("no error", WithoutOptimizer),
+            ("a view of b,", view_of_buffer(changes=True)),
+            ("no error", view_of_buffer(changes=False)),
+            ("the attribute mean", with_forward(lambda m, h: h + m.mean.add_(1), mean=torch.zeros(()))),
+            ("no error", with_forward(lambda m, h: (setattr(m, "last", h), h)[1])),
+            ("the parameter late.weight", with_forward(lambda m, h: (setattr(m, "late", nn.PReLU()), h)[1])),
+            ("float64 and changes", with_forward(lambda m, h: h + m.total.add_(0.1).float(), buffers=total)),
+            ("TorchScript", lambda: Base(layer=torch.jit.script(nn.Linear(1, 1)))),
+        ]
+        for number, (want, make) in enumerate(cases):
+            with self.subTest(number):
+                self.assertIn(want, self.refusal(make))
+
+    def test_initializers(self) -> None:
+        def table(rows: int, initialize: Callable[[Any], Any]) -> Callable[[], Any]:
+            def make() -> Base:
+                module = Base(t=nn.Embedding(rows, 4))
+                initialize(module.t.weight.data)
+                return module
+
+            return make
+
+        cases = [
+            ("discard its initial weights", table(3, lambda w: w.copy_(torch.tensor([[0.1, 0.2, 0.3, 0.4]] * 3)))),
+            ("discard its initial weights", table(3, lambda w: w[1].zero_())),
+            ("discard its initial weights", table(3, lambda w: w[:, 3].fill_(1))),
+            ("discard its initial weights", table(3, nn.init.orthogonal_)),
+            ("no error", table(3, lambda w: w[0].zero_())),
+            ("no error", table(10_000, lambda w: w.normal_(std=0.01))),
+            ("Declare another number", table(400, lambda w: w.normal_(std=len(w) ** -0.5))),
+        ]
+        for number, (want, make) in enumerate(cases):
+            with self.subTest(number):
+                self.assertIn(want, self.refusal(make, ("t",)))
 
 
 class Steps(unittest.TestCase):
