@@ -150,6 +150,10 @@ func asList(s *fitting.Spec) { s.Module.Lengths = map[string]int{"v": 2} }
 
 func asStandardized(s *fitting.Spec) { s.Features = []job.Feature{{Numeric: "v"}} }
 
+func padded(s *fitting.Spec) { s.Module.Padded = []string{"t"} }
+
+func earlier(s *fitting.Spec) { s.Rules = 9 }
+
 func withHoldout(s *fitting.Spec) { s.Holdout = 0.5 }
 
 func withBadRow(s *fitting.Spec) { s.Quality = &job.Quality{MaxBadRows: 1} }
@@ -216,6 +220,25 @@ func readV(t *testing.T, file [2]string, spec fitting.Spec, like *plan.Manifest)
 	return text, m
 }
 
+func TestModuleInputsThatWouldBeDistorted(t *testing.T) {
+	for i, c := range []struct {
+		file [2]string
+		spec fitting.Spec
+		want string
+	}{
+		{csvOfV("1767225600.25", "0", "1067225600"), specOfV(), "float32 would round them to multiples of 128"},
+		{csvOfV("1767225601", "", "1767225700"), specOfV(readAs(cell.AsNumber)), "float32 would round"},
+		{parquetOfV(2461041.51, 2461042.1), specOfV(), "multiples of 0.25"},
+		{parquetOfV([]float64{1767225600.25}, []float64{1767225700}), specOfV(asList), "float32 would round"},
+		{csvOfV("[7, -1, -1]", "[7, 8, -1]"), specOfV(asTable, asList), "padded with -1"},
+		{csvOfV("[7, 0, 0]", "[7, 8, 0]"), specOfV(asTable, asList), "set model.lengths.v to 3"},
+	} {
+		if got, _ := readV(t, c.file, c.spec, nil); !strings.Contains(got, c.want) {
+			t.Errorf("case %d: got %s, want %s", i, got, c.want)
+		}
+	}
+}
+
 func TestModuleTypes(t *testing.T) {
 	byTime := func(s *fitting.Spec) { s.Holdout, s.Split = 0.5, &job.Split{Time: "k"} }
 	logarithm := func(s *fitting.Spec) { s.Features[0].Transform = []string{"log"} }
@@ -260,6 +283,26 @@ func TestModuleTypes(t *testing.T) {
 		{parquetOfV([]int64{1, 2}, []int64{3, 4}), specOfV(readAs(cell.AsNumber)), "float [1 2] [3 4]"},
 		{parquetOfV([]float32{1}, []float32{2, 3, 4}), specOfV(asList), "float [0 1] [3 4]"},
 		{parquetOfV("1|2", "3"), specOfV(asList), "integer [1 2] [0 3]"},
+
+		{csvOfV("b  a", "c"), specOfV(asTable, asList), "id [3 2] [0 4]"},
+		{csvOfV("a b, c", "a b"), specOfV(asTable, asList), "id [2 3] [0 2]"},
+		{csvOfV("a b|c", "a b"), specOfV(asTable, asList), "id [2 3] [0 2]"},
+		{csvOfV("('b', 'a')", "('a',)", "()"), specOfV(asTable, asList), "id [3 2] [0 2] [0 0]"},
+		{csvOfV("1;2", "3"), specOfV(asList), "integer [1 2] [0 3]"},
+		{csvOfV("1 2", "3 x", "4"), specOfV(asList, withBadRow), "integer [1 2] [] [0 4]"},
+		{csvOfV("1 2.5", "3"), specOfV(asList, withHoldout), "float [1 2.5] [0 3]"},
+		{csvOfV("1,2", "3"), specOfV(asList, readAs(cell.AsNumber)), "float [1 2] [0 3]"},
+
+		{csvOfV("0", "7"), specOfV(asTable, padded), "id [0] [3]"},
+		{csvOfV("[0, 0, 7]", "[0, 7, 8]"), specOfV(asTable, asList), "id [0 3] [3 4]"},
+		{csvOfV("[0, 0, 7]", "[7, 0, 8]"), specOfV(asTable, asList), "id [2 3] [2 4]"},
+		{csvOfV("1767225600.25", "17.5"), specOfV(), "float [1.7672256e+09] [17.5]"},
+		{csvOfV("1767225601", "1767225602"), specOfV(), "integer [1767225601] [1767225602]"},
+		{csvOfV("1767225601.5", "1767225602.5"), specOfV(asStandardized), "float [-1] [1]"},
+
+		// A job of release 0.7.0 reads its rows as it did.
+		{csvOfV("0", "7"), specOfV(asTable, padded, earlier), "id [2] [3]"},
+		{csvOfV("1767225600.25", "1767225601"), specOfV(earlier), "float [1.7672256e+09] [1.7672256e+09]"},
 	} {
 		if got, _ := readV(t, c.file, c.spec, nil); got != c.want {
 			t.Errorf("case %d: got %s, want %s", i, got, c.want)

@@ -236,7 +236,7 @@ func (r *RowEncoder) Last() (*batch.CSR, error) {
 	}
 	var absent []string
 	for i, last := range r.fields.last {
-		if in := &r.schema.Inputs[i]; last == 0 && !in.Optional && !in.Rare {
+		if in := &r.schema.Inputs[i]; last == 0 && !in.Optional && !in.Rare && !r.omits(i) {
 			absent = append(absent, in.Name)
 		}
 	}

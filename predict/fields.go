@@ -82,6 +82,9 @@ func (r *RowEncoder) setInput(i int, c Cell, exact bool) {
 	f := &r.fields
 	isSet := f.last[i] > r.count
 	hasExact := isSet && f.spellings[i] == 0
+	if r.first > 0 && r.omits(i) { // the rows of earlier batches have got the default
+		r.Reject("it has the optional field %q, which the first rows lack: add it to all", r.schema.Inputs[i].Name)
+	}
 	switch {
 	case hasExact && exact:
 		r.Reject("duplicate field %q: remove one", r.schema.Inputs[i].Name)
@@ -132,8 +135,38 @@ func (r *RowEncoder) endFields() {
 
 func (r *RowEncoder) makeFields() table.BadRows {
 	b := &r.fields.batch
-	b.Rows, b.Bad, b.Columns = r.count-r.first, b.Bad[:0], slices.Clip(r.fields.cells[:len(r.applier.Want())])
+	applier, cells := r.sentFields()
+	b.Rows, b.Bad, b.Columns = r.count-r.first, b.Bad[:0], slices.Clip(cells[:len(applier.Want())])
 	b.End(r.text)
-	r.applier.Apply(&r.encoded, b)
+	applier.Apply(&r.encoded, b)
 	return b.Bad
+}
+
+// omits reports whether a user's model gets the default of an argument in place of an input, since no row has had it.
+func (r *RowEncoder) omits(input int) bool {
+	inputs := r.schema.Inputs
+	if in := &inputs[input]; !in.HasDefault || in.Rare || r.fields.last[input] > 0 {
+		return false
+	}
+	vector := table.VectorOf(inputs[input].Name)
+	return !slices.ContainsFunc(r.schema.within[vector], func(i int) bool { return r.fields.last[i] > 0 })
+}
+
+// sentFields returns the transform and the cells of the inputs that are not omitted.
+func (r *RowEncoder) sentFields() (*feature.Applier, []table.Column) {
+	if !slices.ContainsFunc(r.schema.Inputs, func(in feature.Input) bool { return in.HasDefault }) {
+		return r.applier, r.fields.cells
+	}
+	var inputs []feature.Input
+	var cells []table.Column
+	for i, in := range r.schema.Inputs {
+		if !r.omits(i) {
+			inputs = append(inputs, in)
+			cells = append(cells, r.fields.cells[i])
+		}
+	}
+	if len(inputs) == len(r.schema.Inputs) {
+		return r.applier, r.fields.cells
+	}
+	return r.schema.bind(inputs), cells
 }

@@ -22,6 +22,8 @@ type Input struct {
 	Optional bool `json:"optional,omitempty"`
 	// Rare says that all rows of JSON may lack the field: most of the training data did.
 	Rare bool `json:"-"`
+	// HasDefault says that a user's model predicts without the column too, with the default of its argument.
+	HasDefault bool `json:"-"`
 	// Exposure says that the column has the exposure and nothing else.
 	Exposure bool `json:"-"`
 	// Known lists the first KnownExamples of the sorted categories that have a column of their own.

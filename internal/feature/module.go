@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"parley/internal/linalg/buffer"
+	"parley/internal/parse/cell"
 	"parley/internal/rows/dictionary"
 	"parley/internal/rows/table"
 	"parley/internal/usermodel"
@@ -23,8 +25,10 @@ type ModuleInput struct {
 	// List says that the input is one column of padded lists. Otherwise an input with a Length is a vector, which has a
 	// column for each element.
 	List bool `json:"list,omitempty"`
+	// Separator is one of cell.Separators, or is empty if the lists have brackets or bars.
+	Separator string `json:"separator,omitempty"`
 
-	skipped bool // its columns are not read, and its words are 0
+	skipped bool // its columns are not read, and its words are 0, or usermodel.AbsentWord if it is optional
 }
 
 // IsVector reports whether the data has a column for each element of the input.
@@ -61,29 +65,44 @@ func (r *Config) words() (n int) {
 }
 
 // skipLossInputs changes a copy of a Transform's settings so that the columns that only the loss needs are not read.
-func (r *Config) skipLossInputs() {
+func (r *Config) skipLossInputs() { r.skipInputs(func(in *ModuleInput) bool { return in.LossOnly }) }
+
+// skipAbsentInputs is skipLossInputs for the optional inputs that have none of some columns.
+func (r *Config) skipAbsentInputs(columns []string) {
+	r.skipInputs(func(in *ModuleInput) bool {
+		isOwn := func(column string) bool { return column == in.Name || table.VectorOf(column) == in.Name }
+		return in.Optional && !slices.ContainsFunc(columns, isOwn)
+	})
+}
+
+func (r *Config) skipInputs(skips func(*ModuleInput) bool) {
 	if !r.HasModule() {
 		return
 	}
 	isSkipped := func(column string) bool {
 		i := r.InputOf(column)
-		return i >= 0 && r.Inputs[i].LossOnly
+		return i >= 0 && skips(&r.Inputs[i])
 	}
 	r.Features = slices.DeleteFunc(slices.Clone(r.Features), func(f Feature) bool { return isSkipped(f.Column) })
 	r.Ranges = slices.DeleteFunc(slices.Clone(r.Ranges), func(rule RangeRule) bool { return isSkipped(rule.Column) })
 	r.Inputs, r.Vectors = slices.Clone(r.Inputs), maps.Clone(r.Vectors)
 	for i := range r.Inputs {
-		if in := &r.Inputs[i]; in.LossOnly {
+		if in := &r.Inputs[i]; skips(in) {
 			in.skipped = true
 			delete(r.Vectors, in.Name)
 		}
 	}
 }
 
+// PaddingID is the id with which PyTorch's lists are usually padded.
+const PaddingID = "0"
+
 // IDDictionary has the known ids of some tables.
 type IDDictionary struct {
 	Tables []string      `json:"tables"`
 	Values *CategoryList `json:"values,omitzero"` // in bytewise order
+	// ZeroPads says that PaddingID stands for padding, even if Values has it.
+	ZeroPads bool `json:"zero_pads,omitempty"`
 
 	index func() *dictionary.Frozen // builds on the first call
 }
@@ -108,6 +127,10 @@ func (t *Transform) KeepsLists(column string) bool {
 // addModuleInputs passes the columns that prediction needs to add.
 func (def *Definition) addModuleInputs(add func(Input)) {
 	for _, in := range def.Config.Inputs {
+		add := func(column Input) {
+			column.HasDefault = in.Optional
+			add(column)
+		}
 		switch {
 		case in.LossOnly:
 		case in.List:
@@ -148,6 +171,8 @@ func (def *Definition) checkModule() error {
 		case in.Length < 0 || in.Length > maxWords || in.List && in.Length == 0,
 			in.IsVector() && (isID || r.Vectors[in.Name].Length != in.Length):
 			return fmt.Errorf("input %s has the length %d", in.Name, in.Length)
+		case len(in.Separator) > 1 || !strings.Contains(cell.Separators, in.Separator):
+			return fmt.Errorf("input %s has the unknown separator %q", in.Name, in.Separator)
 		case isID && (in.Dictionary < 0 || in.Dictionary >= len(used)), !isID && in.Dictionary != 0:
 			return fmt.Errorf("input %s has no dictionary %d", in.Name, in.Dictionary)
 		case isID:

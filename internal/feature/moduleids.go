@@ -84,13 +84,13 @@ func (e *WordEncoder) readIDLists(in *Parser, c *InputColumn) {
 }
 
 // lookUpIDs sets the words of a column of ids.
-func (e *WordEncoder) lookUpIDs(in *Parser, c *InputColumn, index *dictionary.Frozen) {
+func (e *WordEncoder) lookUpIDs(in *Parser, c *InputColumn, d *IDDictionary) {
 	k := &c.IDs
-	in.ids = index.FindAll(in.ids, &k.Keys)
+	in.ids = d.index().FindAll(in.ids, &k.Keys)
 	rows := in.ids
 	for i := range rows {
 		rows[i] += usermodel.FirstIDRow // -1 becomes UnseenRow
-		if k.Keys.Start[i] == k.Keys.End[i] {
+		if id := k.Keys.Text[k.Keys.Start[i]:k.Keys.End[i]]; len(id) == 0 || d.ZeroPads && string(id) == PaddingID {
 			rows[i] = usermodel.PaddingRow
 		}
 	}

@@ -34,6 +34,7 @@ type InputColumn struct {
 type WordEncoder struct {
 	Columns []InputColumn // in the order of their words
 	width   int           // the words of a row
+	absent  []int         // the words of a row that belong to optional inputs without a column
 	Words   []uint32      // of the current batch, row by row. Those of bad rows are undefined
 	List    cell.List     // the last result of ParseList
 	text    []byte        // scratch for the text of a typed cell
@@ -51,6 +52,9 @@ func NewWordEncoder(b *Binding) *WordEncoder {
 		for k, name := range in.Columns() {
 			e.Columns = append(e.Columns, InputColumn{ModuleInput: in, ColumnName: name, InputAt: i, Column: index.Of(name),
 				word: e.width + k*in.Words()/in.Elements(), FeatureAt: features.Of(name)})
+		}
+		for k := 0; in.skipped && in.Optional && k < in.Words(); k++ {
+			e.absent = append(e.absent, e.width+k)
 		}
 		e.width += in.Words()
 	}
@@ -70,6 +74,11 @@ func (e *WordEncoder) useFitted(t *Transform) {
 // Read sets the words of all numbers, collects the ids, and marks the unusable rows. It follows Binding.Check.
 func (e *WordEncoder) Read(in *Parser) {
 	e.Words = buffer.Zeros(e.Words, in.Batch.Rows*e.width)
+	for _, word := range e.absent {
+		for row := range in.Batch.Rows {
+			e.Words[row*e.width+word] = usermodel.AbsentWord
+		}
+	}
 	for i := range e.Columns {
 		switch c := &e.Columns[i]; {
 		case c.Type == usermodel.ID && c.List:
@@ -95,7 +104,7 @@ func (e *WordEncoder) at(c *InputColumn, row int) []uint32 { return e.Words[row*
 func (e *WordEncoder) appendRows(dst *batch.CSR, in *Parser, dictionaries []IDDictionary) {
 	for i := range e.Columns {
 		if c := &e.Columns[i]; c.Type == usermodel.ID {
-			e.lookUpIDs(in, c, dictionaries[c.Dictionary].index())
+			e.lookUpIDs(in, c, &dictionaries[c.Dictionary])
 		}
 	}
 	dst.Reserve(0, 0)
@@ -313,9 +322,9 @@ func (e *WordEncoder) readIntegers(in *Parser, c *InputColumn) {
 }
 
 // ParseList sets e.List to the list of a row. It is empty if the cell is missing, and after an error.
-func (e *WordEncoder) ParseList(cells *table.Column, row int) error {
+func (e *WordEncoder) ParseList(cells *table.Column, row int, separator string) error {
 	if cells.Kind == table.Text && !cells.IsMissing(row) {
-		return e.List.Parse(cells.Cell(row))
+		return e.List.ParseSeparated(cells.Cell(row), separator)
 	}
 	e.text = cells.AppendText(e.text[:0], row)
 	return e.List.Parse(e.text)
@@ -323,7 +332,7 @@ func (e *WordEncoder) ParseList(cells *table.Column, row int) error {
 
 // readList is ParseList, but marks the row as bad after an error. It returns the first of the elements that are kept.
 func (e *WordEncoder) readList(in *Parser, c *InputColumn, row int) (first int) {
-	if err := e.ParseList(in.Column(c.Column), row); err != nil && !in.Bad[row] {
+	if err := e.ParseList(in.Column(c.Column), row, c.Separator); err != nil && !in.Bad[row] {
 		in.mark(row, "list", fmt.Sprintf("%s %s is not a list: %v", c.ColumnName, table.Quote(in.Cell(c.Column, row)), err))
 	}
 	return max(0, e.List.Len()-c.Length)

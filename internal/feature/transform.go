@@ -60,7 +60,7 @@ func (t *Transform) Bind(columns []string) (*Applier, error) {
 
 // BindUnlabeled is Bind for prediction: the columns of label and weight are not
 // read even if they are there. Events keep their weights. A user's model gets 0 for the inputs that only
-// its loss has.
+// its loss has, and the dataset may lack its optional ones.
 func (t *Transform) BindUnlabeled(columns []string) (*Applier, error) {
 	if t.def.events != nil {
 		return t.Bind(columns)
@@ -72,6 +72,7 @@ func (t *Transform) BindUnlabeled(columns []string) (*Applier, error) {
 	})
 	r.Label, r.Weight, r.Labels = nil, "", nil
 	r.skipLossInputs()
+	r.skipAbsentInputs(columns)
 	return t.bindTo(r, columns)
 }
 

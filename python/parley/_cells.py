@@ -192,22 +192,29 @@ def id_of(value: Any) -> str:
     return whole[1] if whole else str(value)
 
 
-def lists_of(cells: pa.Array) -> tuple[pa.Array, NDArray[np.int64]]:
+def lists_of(cells: pa.Array, separator: str = "") -> tuple[pa.Array, NDArray[np.int64]]:
     """Return the elements of all lists, and the length of each list. It is -1 for a missing one."""
     if content_of(cells) is None:
         return pa.nulls(0), np.full(len(cells), -1)
     if content_of(cells) == "text":
-        cells = pa.array(map_distinct(cells, _list, object), pa.large_list(pa.large_string()))
+        cells = pa.array(
+            map_distinct(cells, lambda text: _list(text, separator), object), pa.large_list(pa.large_string())
+        )
     if content_of_type(cells.type) != "lists":  # A single value is a list of one.
         return cells.drop_null(), np.where(cells.is_null().to_numpy(zero_copy_only=False), -1, 1)
     return plain(cells.flatten()), np.asarray(pc.list_value_length(cells).fill_null(-1).to_numpy(), np.int64)
 
 
-def _list(text: str | None) -> list[str | None] | None:
-    """Parse a list as JSON, Python, NumPy or PostgreSQL write it, or one with bars between its elements."""
+def _list(text: str | None, separator: str) -> list[str | None] | None:
+    """Parse a list as JSON, Python, NumPy or PostgreSQL write it, or one with bars or its column's separator."""
     if text is None or not (text := text.strip()):
         return None
-    if text[0] + text[-1] not in ("[]", "{}"):
+    ends = text[0] + text[-1]
+    if separator == "," and ends in ("()", "{}"):
+        ends = "[]"
+    if separator and ends != "[]" and (separator in text or not ("|" in text or ends == "{}")):
+        return [element.strip() for element in text.split(separator.strip() or None)]
+    if ends not in ("[]", "{}"):
         if text[0] == "[":
             raise ValueError('which is not a list: write it as [1, 2], ["a", "b"] or a|b')
         return [element.strip() for element in text.split("|")]

@@ -30,10 +30,12 @@ class Dictionary:
             name if isinstance(name, str) else base64.b64decode(name["base64"]).decode(errors="surrogateescape")
             for name in saved.get("values") or []
         ]
+        #: The ids that stand for padding.
+        self.padding = ["", "0"] if saved.get("zero_pads") else [""]
 
     @functools.cached_property
     def _rows(self) -> dict[str, int]:
-        return {name: row for row, name in enumerate(self.ids, FIRST_ID_ROW)} | {"": PADDING_ROW}
+        return {name: row for row, name in enumerate(self.ids, FIRST_ID_ROW)} | dict.fromkeys(self.padding, PADDING_ROW)
 
     def rows_of(self, cells: pa.Array) -> NDArray[np.int64]:
         """Return the row of each id."""
@@ -61,7 +63,7 @@ class Encoder:
         """Return the id of each row of a table."""
         for dictionary in self._dictionaries:
             if table in dictionary.tables:
-                return [None, None, *dictionary.ids]
+                return [None, None, *(None if name in dictionary.padding else name for name in dictionary.ids)]
         names = ", ".join(sorted(name for dictionary in self._dictionaries for name in dictionary.tables))
         raise InputError(f"the model has no table {table!r}: its model.tables has {names or 'none'}")
 
@@ -102,7 +104,7 @@ class Encoder:
         cells = _cells.without_markers(cells, self._markers)
         if spec["type"] != "id" and content_of(cells) == "text":
             cells = _cells.without_markers(cells, list(_cells.MISSING_SPELLINGS))
-        elements, lengths = _cells.lists_of(cells)
+        elements, lengths = _cells.lists_of(cells, spec.get("separator", ""))
         lengths = lengths.clip(min=0)
         rows = np.repeat(np.arange(len(cells)), lengths)
         places = np.arange(len(rows)) - np.cumsum(lengths)[rows] + spec["length"]

@@ -91,10 +91,10 @@ def test_the_hash_does_not_depend_on_the_trainers(run):
 def test_ids_and_single_columns(loaded):
     assert loaded.ids("tags") == [None, None, "größer", "new", "used"]
     ids = loaded.ids("item")
-    assert loaded.encode({"item": ids})["item"].tolist() == [0, 0, *range(2, 32)]
+    assert loaded.encode({"item": ids})["item"].tolist() == [0, 0, 0, *range(3, 32)]  # The id 0 is padding.
     encoded = loaded.encode({"history": [[0, 99], [], None, [1, 2, 3, 4, 5]], "other": [object()] * 4})
     assert list(encoded) == ["history"]
-    assert encoded["history"].tolist() == [[0, 0, ids.index("0"), 1], [0] * 4, [0] * 4, [ids.index(i) for i in "2345"]]
+    assert encoded["history"].tolist() == [[0, 0, 0, 1], [0] * 4, [0] * 4, [ids.index(i) for i in "2345"]]
     with pytest.raises(parley.InputError, match=r"no table 'items'.*item, tags, user"):
         loaded.ids("items")
 

@@ -12,9 +12,14 @@ func moduleOf(j *job.Job) *fitting.ModuleSpec {
 	if !j.Model.About().RunsCode {
 		return nil
 	}
-	m := &fitting.ModuleSpec{Tables: j.Model.Tables, Lengths: j.Model.Lengths}
+	m := &fitting.ModuleSpec{Tables: j.Model.TableColumns(), Lengths: j.Model.Lengths}
 	if j.Model.Module != nil {
 		m.Arguments = append([]usermodel.Argument{}, j.Model.Module.Arguments...)
+		for _, t := range j.Model.Module.Tables {
+			if t.Padded && j.Model.Torch != "" {
+				m.Padded = append(m.Padded, t.Name)
+			}
+		}
 	}
 	return m
 }

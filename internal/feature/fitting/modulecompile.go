@@ -72,6 +72,7 @@ func (c *planCompiler) argument(a usermodel.Argument) {
 	m := c.spec.Module
 	in := feature.ModuleInput{Input: usermodel.Input{Name: a.Name, LossOnly: a.LossOnly, Length: m.Lengths[a.Name]}}
 	in.List = in.Length > 0
+	in.Optional = a.Optional && !a.LossOnly && !c.spec.Rules.IsFrozen()
 	isVector := c.Index.Elements(a.Name) != nil
 	isAbsent := !isVector && !c.Index.Has(a.Name) || c.spec.Read[a.Name] == cell.AsIgnored
 	switch {
@@ -122,7 +123,14 @@ func (c *planCompiler) standardizedInputs() {
 func (c *planCompiler) inputReadings() {
 	r := &c.plan.config
 	for _, name := range sortedKeys(c.spec.Read) {
-		reading, path := c.spec.Read[name], "data.read."+name
+		reading, separator := c.spec.Read[name].CutSeparator()
+		if i := r.InputOf(name); i >= 0 {
+			r.Inputs[i].Separator = separator
+		}
+		if reading == cell.Undecided { // lists of ids
+			continue
+		}
+		path := "data.read." + name
 		columns := c.Index.Elements(name)
 		if columns == nil && c.Has(path, name) {
 			columns = []string{name}

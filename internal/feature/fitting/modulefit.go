@@ -85,7 +85,8 @@ func (t *transformBuilder) finishModule() (*feature.Transform, error) {
 			continue
 		}
 		in.Type = usermodel.Integer
-		if slices.ContainsFunc(in.Columns(), func(name string) bool { return readings[name] != cell.AsInteger }) {
+		hasFloats := func(name string) bool { return readings[name] != cell.AsInteger.SeparatedBy(in.Separator) }
+		if slices.ContainsFunc(in.Columns(), hasFloats) {
 			in.Type = usermodel.Float
 		}
 	}
@@ -106,7 +107,8 @@ func (t *transformBuilder) finishModule() (*feature.Transform, error) {
 		}
 		var chosen feature.State
 		chooseCategories(&chosen, &t.fit.module.ids[i], 1, max(1, t.plan.spec.MinCount))
-		t.Dictionaries = append(t.Dictionaries, feature.IDDictionary{Tables: tables, Values: chosen.Values})
+		t.Dictionaries = append(t.Dictionaries, feature.IDDictionary{Tables: tables, Values: chosen.Values,
+			ZeroPads: padsWithZero(t.fit, i)})
 	}
 	t.Config.Read = formatsOf(readings, t.Config.Needs())
 	t.finishTimes()
@@ -124,6 +126,8 @@ func (f *Fit) moduleDecisions(def *feature.Definition) (all []coltype.Decision) 
 		d.Missing = rows.missing(f.plan.index.Of(first))
 		if r := def.Config.Read[first]; r.IsFormattedNumber() {
 			d.Why = "its numbers are written as in " + r.Example()
+		} else if in.Separator != "" {
+			d.Why = fmt.Sprintf("its elements are separated by %q", in.Separator)
 		}
 		all = append(all, d)
 	}
@@ -141,6 +145,9 @@ func describeInput(def *feature.Definition, in *feature.ModuleInput) string {
 		text = "ids of the table " + tables[0]
 		if len(tables) > 1 {
 			text = "ids of the tables " + strings.Join(tables, ", ")
+		}
+		if def.Dictionaries[in.Dictionary].ZeroPads {
+			text += ", with 0 as padding"
 		}
 	case def.Config.IsNumeric(in.Columns()[0]):
 		text = "standardized float32"

@@ -14,6 +14,8 @@ type ModuleSpec struct {
 	Arguments []usermodel.Argument
 	Tables    map[string]job.ColumnNames `json:",omitempty"` // model.tables
 	Lengths   map[string]int             `json:",omitempty"` // model.lengths
+	// Padded are the tables of a PyTorch module that have padding_idx=0.
+	Padded []string `json:",omitempty"`
 }
 
 // Columns returns the names of the arguments, followed by those in Tables and Lengths. m may be nil.

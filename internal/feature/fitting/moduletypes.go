@@ -1,6 +1,7 @@
 package fitting
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -10,6 +11,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
+	"parley/internal/parse/decimal"
 	"parley/internal/report/display"
 	"parley/internal/rows/table"
 	"parley/internal/usermodel"
@@ -29,6 +31,10 @@ type inputStats struct {
 	example         string
 	// cells counts the cells that are not missing in a column of lists or ids, and lists those that look like lists.
 	cells, lists int64
+
+	separators separatorStats
+	padding    paddingStats
+	rounding   roundingStats
 }
 
 func (s *inputStats) merge(t *inputStats) {
@@ -43,6 +49,9 @@ func (s *inputStats) merge(t *inputStats) {
 	s.strings += t.strings
 	s.cells += t.cells
 	s.lists += t.lists
+	s.separators.merge(&t.separators)
+	s.padding.merge(&t.padding)
+	s.rounding.merge(&t.rounding)
 }
 
 func (s *inputStats) code(c *stats.Codec) {
@@ -52,6 +61,9 @@ func (s *inputStats) code(c *stats.Codec) {
 	s.unlikeInteger = c.Flag(s.unlikeInteger)
 	s.example = c.Text(s.example)
 	c.Counts(&s.values, &s.strings, &s.cells, &s.lists)
+	s.separators.code(c)
+	s.padding.code(c)
+	s.rounding.code(c)
 }
 
 func (s *inputStats) addString(text []byte) {
@@ -118,8 +130,18 @@ func (s *inputStats) addLists(in *profile.Counter, c *feature.InputColumn, e *fe
 			continue
 		}
 		s.cells++
-		s.lists += int64(bit(cell.LooksLikeList(in.Cell(c.Column, row))))
-		if c.Type == usermodel.ID || e.ParseList(cells, row) != nil {
+		// Until the column's separator is known, the cell's own tells the type of the elements.
+		separator := c.Separator
+		if text := in.Cell(c.Column, row); cell.LooksLikeList(text) {
+			s.lists++
+		} else {
+			separator = cmp.Or(separator, s.separators.add(text))
+		}
+		if e.ParseList(cells, row, separator) != nil {
+			continue
+		}
+		if c.Type == usermodel.ID {
+			s.padding.add(&e.List)
 			continue
 		}
 		declared := cells.Declared
@@ -128,6 +150,9 @@ func (s *inputStats) addLists(in *profile.Counter, c *feature.InputColumn, e *fe
 		}
 		for i := range e.List.Len() {
 			s.addText(e.Element(&in.Parser, i), declared)
+			if x, ok := decimal.Float64(e.Element(&in.Parser, i)); ok {
+				s.rounding.add(x)
+			}
 			if !s.unlikeInteger {
 				_, fault := feature.IntegerOfText(e.Element(&in.Parser, i))
 				s.unlikeInteger = fault != feature.NoFault && fault != feature.NoValue
@@ -143,9 +168,18 @@ func (s *inputStats) addNumbers(in *profile.Counter, c *feature.InputColumn) {
 		s.unlikeInteger = fault != feature.NoFault && !in.Bad[row]
 	}
 	if cells.Kind == table.Number && cells.Declared != table.NoNumbers {
+		for row, x := range cells.Numbers[:in.Batch.Rows] {
+			if !cells.IsMissing(row) {
+				s.rounding.add(x)
+			}
+		}
 		return
 	}
-	for row, state := range in.Numbers(c.Column).States {
+	numbers := in.Numbers(c.Column)
+	for row, state := range numbers.States {
+		if state == feature.CellPresent {
+			s.rounding.add(numbers.Values[row])
+		}
 		switch {
 		case state == feature.CellAbsent:
 		case state == feature.CellPresent && cells.Declared != table.NoNumbers && (s.floats || c.Type != ""):
@@ -168,30 +202,45 @@ func (m *moduleStats) reading(f *Fit, name string) (r cell.Reading, ok bool) {
 		return cell.Undecided, false
 	}
 	c := m.inputAt[column]
+	return m.elementReading(f, c).SeparatedBy(separatorOf(f, c.InputAt)), true
+}
+
+// separatorOf returns what is between the elements of an input's lists, or "" for brackets and bars.
+func separatorOf(f *Fit, input int) string {
+	if in := &f.plan.config.Inputs[input]; in.Separator != "" || f.plan.config.Rules.IsFrozen() {
+		return in.Separator
+	}
+	s := &f.AllRows().module.inputs[input]
+	return s.separators.choose(s.lists)
+}
+
+// elementReading is reading without the separator of lists.
+func (m *moduleStats) elementReading(f *Fit, c *feature.InputColumn) cell.Reading {
+	name, column := c.ColumnName, f.plan.index.Of(c.ColumnName)
 	if given := f.plan.config.Read[name]; given != cell.Undecided && given != cell.AsNumber || c.Type == usermodel.ID {
-		return given, true
+		return given
 	}
 	s := &f.AllRows().module.inputs[c.InputAt]
 	if s.declaresStrings && c.Type == "" { // a second pass must not take them for numbers
-		return cell.Undecided, true
+		return cell.Undecided
 	}
 	if p := &f.columns.Columns[column]; f.columns.modes[column] == profileNumbers {
 		switch r := p.DecideWithoutLimits(cell.Undecided, coltype.CategoryStats{}); r {
 		case cell.PointNumber, cell.CommaNumber, cell.PointPercent, cell.CommaPercent:
-			return r, true
+			return r
 		}
 	}
 	if c.Type == "" && !s.floats && (s.integers || c.List) {
-		return cell.AsInteger, true
+		return cell.AsInteger
 	}
-	return cell.AsNumber, true
+	return cell.AsNumber
 }
 
 // settles reports whether the same rows are bad if the inputs have the given types.
 func (m *moduleStats) settles(readings map[string]cell.Reading) bool {
 	return m.encoder == nil || !slices.ContainsFunc(m.encoder.Columns, func(c feature.InputColumn) bool {
-		r := readings[c.ColumnName]
-		return r == cell.AsInteger && c.Type != usermodel.Integer && m.inputs[c.InputAt].unlikeInteger ||
+		r, separator := readings[c.ColumnName].CutSeparator()
+		return separator != c.Separator || r == cell.AsInteger && c.Type != usermodel.Integer && m.inputs[c.InputAt].unlikeInteger ||
 			r != cell.AsInteger && c.Type == usermodel.Integer
 	})
 }
@@ -201,7 +250,15 @@ func (m *moduleStats) settles(readings map[string]cell.Reading) bool {
 func (f *Fit) CheckInputs() error {
 	var faults []string
 	for i, in := range f.plan.config.Inputs {
-		if fault := f.AllRows().module.inputs[i].fault(&in); fault != "" {
+		if in.Separator != separatorOf(f, i) { // the lists have yet to be read
+			continue
+		}
+		s := &f.AllRows().module.inputs[i]
+		fault := s.fault(&in)
+		if fault == "" && !f.plan.config.Rules.IsFrozen() {
+			fault = s.distortion(&in)
+		}
+		if fault != "" {
 			faults = append(faults, fault)
 		}
 	}
@@ -211,12 +268,20 @@ func (f *Fit) CheckInputs() error {
 	return param.Errorf(param.Invalid, "%s", display.Join(faults))
 }
 
+// distortion says why the model would get other values than those of the cells, or returns "".
+func (s *inputStats) distortion(in *feature.ModuleInput) string {
+	if in.Type == usermodel.Float || in.Type == "" && s.floats {
+		return s.rounding.fault(in.Name)
+	}
+	return s.padding.fault(in, s.cells)
+}
+
 // fault says why the cells do not suit an input, or returns "".
 func (s *inputStats) fault(in *feature.ModuleInput) string {
 	example := []byte(s.example)
 	_, isTime := cell.ParseTime(example, cell.AsTime)
 	switch hasStrings := 2*s.strings > s.values; {
-	case in.List && s.cells > 0 && s.lists == 0:
+	case in.List && s.cells > 0 && s.lists == 0 && in.Separator == "":
 		return fmt.Sprintf("model.lengths.%s: the column has single values, and no lists such as [1, 2] or a|b: remove it",
 			in.Name)
 	case !in.List && (s.cells > 0 && s.lists == s.cells || hasStrings && cell.IsBracketed(example)):
