@@ -6,6 +6,11 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"parley/internal/job"
+	"parley/predict"
+	"parley/predict/evaluate"
+	"parley/predict/offline"
 )
 
 // datedRows returns 40 rows for each of some days. Their label follows from x and from the level of the day.
@@ -61,6 +66,34 @@ func TestTreesSeePastTheLevelOfTheLatestRows(t *testing.T) {
 	if rmse := open.Metrics.Test["rmse"]; rmse > 2.5 {
 		t.Errorf("%d trees have the test rmse %v", *open.Trees, rmse)
 	}
+	split := f.train(ofJob("data.test=later.csv", "data.split.time=at").forced()).Report
+	if rmse := split.Metrics.Test["rmse"]; rmse > 2.5 {
+		t.Errorf("under data.split, %d trees have the test rmse %v", *split.Trees, rmse)
+	}
+}
+
+func TestTreesThatMemorizeDaysDoNotApplyToLaterRows(t *testing.T) {
+	f := datedTrees(t, func(day int) float64 { return float64(day % 2 * 40) })
+	errorsOf := func(keys ...string) (same, later float64) {
+		f.train(ofJob(keys...).forced())
+		model, err := predict.Open("out")
+		f.must(err)
+		rmse := func(path job.Location) float64 {
+			reader, in := offline.Reader{Warn: f.Warn}, offline.Input{Path: path}
+			r, err := evaluate.Run(t.Context(), reader, model.Scorer, in, evaluate.Options{})
+			f.must(err)
+			return r.Metrics["rmse"]
+		}
+		return rmse("same.csv"), rmse("later.csv")
+	}
+	bestSame, worstLater := errorsOf("data.split=random")
+	worstSame, bestLater := errorsOf("data.test=later.csv")
+	same, later := errorsOf()
+	if same > 1.2*bestSame || same > 0.8*worstSame || later > 1.05*bestLater || later > 0.95*worstLater {
+		t.Errorf("the rmse is %v in the period, between %v and %v, and %v later, between %v and %v",
+			same, bestSame, worstSame, later, bestLater, worstLater)
+	}
+	alone := f.hash(ofJob().forced())
 	f.useCluster()
-	f.equal("the hash under data.split, on two trainers", f.hash(ofJob("data.split.time=at").forced()), open.ModelSHA256)
+	f.equal("the hash on two trainers", f.hash(ofJob().forced()), alone)
 }

@@ -28,6 +28,8 @@ type Report struct {
 	Columns      int64              `json:"columns"`
 	Epochs       int                `json:"epochs"`
 	Trees        *int               `json:"trees,omitempty"` // the boosting iterations that a model of trees has
+	// ConfinedTrees is how many of these add nothing to rows that are later than the training rows.
+	ConfinedTrees int `json:"confined_trees,omitempty"`
 	// LateGain is the share by which the last quarter of the trained trees has improved the metric of early stopping.
 	LateGain        float64            `json:"late_gain,omitempty"`
 	Rounds          uint64             `json:"rounds"`

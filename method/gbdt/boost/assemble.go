@@ -40,6 +40,10 @@ func (Hooks) Assemble(result resultReader, ranges int) (tail []float32, measured
 	for _, t := range b.kept() {
 		forest.Trees = append(forest.Trees, b.convert(t, numbers))
 	}
+	confined := forest.Trees[len(forest.Trees)-b.confinedIterations()*forest.Outputs:]
+	for i, t := range confined {
+		confined[i] = b.Timeline.confine(t)
+	}
 	return append(forest.Words(), bias...), b.measure(forest, repeats), nil
 }
 

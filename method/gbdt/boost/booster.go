@@ -27,6 +27,7 @@ type booster struct {
 	growers []*grower // one for each tree of the current step
 	stopper stopper
 	level   levelStopper // has no scores unless the setup has a Level
+	period  stopper      // follows the random fold of a setup that confines trees
 	done    bool
 }
 
@@ -38,7 +39,7 @@ func replay(log [][]byte, tallied report) (*booster, error) {
 		return nil, errMalformed
 	}
 	b.entry = log[0]
-	b.stopper.stopRule, b.level.stopRule = b.Stop, b.Stop
+	b.stopper.stopRule, b.level.stopRule, b.period.stopRule = b.Stop, b.Stop, b.Stop
 	if b.Statistics != nil {
 		b.phase = tallying
 	}
@@ -124,14 +125,23 @@ func (b *booster) expects(r *report) bool {
 // sums, of its absolute gradients and of its Hessians, from which its fixed-point scale is chosen.
 const totalLoss, firstTreeTotal = 0, 1
 
+// These index the further sums of a job that validates by time. They are those of the last fit's validation rows.
+const (
+	latestLoss = iota
+	levelLoss  // this and the next two are at the shifted margins (level.go)
+	levelGradient
+	levelHessian
+	latestTotals
+)
+
 func (b *booster) totals() int {
-	if b.Level == noLevel {
-		return b.firstLevelTotal()
+	if b.Level == noLevel && b.Timeline == nil {
+		return b.firstLatestTotal()
 	}
-	return b.firstLevelTotal() + levelTotals
+	return b.firstLatestTotal() + latestTotals
 }
 
-func (b *booster) firstLevelTotal() int { return firstTreeTotal + 2*len(b.growers) }
+func (b *booster) firstLatestTotal() int { return firstTreeTotal + 2*len(b.growers) }
 
 // leaves returns the leaves of all growing trees.
 func (b *booster) leaves() (all []nodeID) {
@@ -147,10 +157,7 @@ func (b *booster) leaves() (all []nodeID) {
 // tree's fixed-point scale, and requests the histograms of the roots.
 func (b *booster) requestRoots(totals []float64) {
 	if b.beginsIteration() && b.Stop.Patience > 0 {
-		b.done = b.stopper.record(totals[totalLoss])
-		if b.Level != noLevel {
-			b.done = b.level.record(totals[b.firstLevelTotal():], b.Level) && b.done
-		}
+		b.done = b.recordLosses(totals[totalLoss], totals[b.firstLatestTotal():])
 	}
 	b.phase = splitting
 	scaleOf := newScale
@@ -165,6 +172,20 @@ func (b *booster) requestRoots(totals []float64) {
 		}
 		b.requests = append(b.requests, request{scale: g.scale, sample: g.sample, tree: i, nodes: []leaf{g.nodes[0].leaf}})
 	}
+}
+
+// recordLosses gives early stopping the loss of all validation rows and the sums of the latest ones, and reports
+// whether training ends.
+func (b *booster) recordLosses(loss float64, latest []float64) bool {
+	done := true
+	if b.confinesTrees() {
+		done = b.period.record(loss - latest[latestLoss])
+		loss = latest[latestLoss]
+	}
+	if b.Level != noLevel {
+		done = b.level.record(latest, b.Level) && done
+	}
+	return b.stopper.record(loss) && done
 }
 
 // grow handles the best splits that a round found: it splits leaves, and requests the histograms of their children.
@@ -218,6 +239,21 @@ func (b *booster) kept() []*tree {
 
 // bestIterations returns the number of iterations that early stopping chooses.
 func (b *booster) bestIterations() int {
+	if b.confinesTrees() {
+		return max(b.unconfinedIterations(), b.period.result())
+	}
+	return b.unconfinedIterations()
+}
+
+// confinedIterations returns how many of the last kept iterations apply only to the training period.
+func (b *booster) confinedIterations() int {
+	if !b.confinesTrees() {
+		return 0
+	}
+	return b.bestIterations() - b.unconfinedIterations()
+}
+
+func (b *booster) unconfinedIterations() int {
 	if b.Level == noLevel {
 		return b.stopper.result()
 	}

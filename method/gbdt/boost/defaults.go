@@ -80,8 +80,7 @@ func newSetup(p *plan.Plan, sample *batch.CSR, features int, dated *timeline) *s
 	}
 	s.MinRows = int64(givenOr(j, "model.min_rows", m.MinRows, auto.minRows))
 	s.regularize(p)
-	s.Timeline = dated
-	s.validate(p, auto.folds, dated == nil && (p.Train.Folds == nil || hasManyGroups(p, sample)))
+	s.validate(p, dated, auto.folds, p.Train.Folds == nil || hasManyGroups(p, sample))
 	return s
 }
 
@@ -184,15 +183,15 @@ func hasManyGroups(p *plan.Plan, sample *batch.CSR) bool {
 }
 
 // hasPeriods reports whether the folds are periods of time, of which fold 1 is the latest.
-func (s *setup) hasPeriods(p *plan.Plan) bool {
+func hasPeriods(p *plan.Plan) bool {
 	folds := p.Train.Folds
-	return s.Timeline != nil || folds != nil && folds.ByTime() && len(folds.Cuts) > 0
+	return folds != nil && folds.ByTime() && len(folds.Cuts) > 0
 }
 
 // validate configures early stopping: by run.stop if the job has it, none if model.trees is given or an earlier job or
 // a first fit has chosen it, and otherwise by validation on at most the given number of folds. divisible says that a
-// random share of a fold may validate in its place.
-func (s *setup) validate(p *plan.Plan, folds int, divisible bool) {
+// random share of a fold may validate in its place. dated may be nil.
+func (s *setup) validate(p *plan.Plan, dated *timeline, folds int, divisible bool) {
 	const (
 		// From largeRows on, a single model is trained, and validationShare of the rows (at most maxValidationRows) are
 		// held out. A second model on all rows would be hardly better, and would double the time.
@@ -220,7 +219,7 @@ func (s *setup) validate(p *plan.Plan, folds int, divisible bool) {
 	}
 	// Each fold grows trees of its own, so jobs with very large trees get fewer folds.
 	folds = min(folds, p.Train.Folds.Validating(), max(1, 4096/s.Leaves))
-	if s.hasPeriods(p) {
+	if hasPeriods(p) || dated != nil {
 		folds, s.Level = 1, levelRuleOf(p.Job)
 	}
 	for fold := range folds {
@@ -230,6 +229,12 @@ func (s *setup) validate(p *plan.Plan, folds int, divisible bool) {
 		s.Folds, s.FoldShare = []int{1}, param.Parts*min(validationShare, maxValidationRows/float64(s.Rows))
 	}
 	rows := s.FoldShare * float64(s.Rows) * float64(folds) / param.Parts
+	if s.Timeline = dated; dated != nil {
+		s.Folds = append(s.Folds, latestFold)
+		if dated.OnlyLater {
+			s.Folds, s.FoldShare, rows = []int{0, latestFold}, 1, float64(s.Rows)/param.Parts
+		}
+	}
 	// A lower learning rate needs proportionally more iterations for the same progress, so the patience is 3/Rate.
 	s.Stop = stopRule{Patience: int(max(20, min(3/s.Rate, 500))), Tolerance: 1e-3, Significant: min(0.2, noiseRows/rows)}
 	if null := p.Train.Statistics.Null; null != nil { // outliers would make all progress on the other rows look negligible

@@ -52,9 +52,10 @@ func (d *deriver) derive(k *block, b *booster, s *scratch) bool {
 	finite := k.groups == nil || d.deriveGroups(k, b, s)
 	for _, shard := range k.shards {
 		for fit := 0; b.beginsIteration() && fit < len(b.Folds); fit++ {
-			finite = k.totals[totalLoss].add(d.validate(k, fit, b.Folds[fit], shard, s)) && finite
-			if b.Level != noLevel && b.Folds[fit] > 0 {
-				finite = d.addLevelTotals(k, b, fit, shard, s) && finite
+			loss := d.validate(k, fit, b.Folds[fit], shard, s)
+			finite = k.totals[totalLoss].add(loss) && finite
+			if latest := k.totals[b.firstLatestTotal():]; len(latest) > 0 && fit == len(b.Folds)-1 {
+				finite = latest[latestLoss].add(loss) && d.addLevelTotals(latest, k, b, shard, s) && finite
 			}
 		}
 		for i, g := range b.growers {
@@ -139,11 +140,14 @@ func (d *deriver) validate(k *block, fit, fold int, shard shardRows, s *scratch)
 	return d.sumRows(k, fit, rows, 0, shard, s).loss
 }
 
-// addLevelTotals adds the sums of a fit's validation rows in a shard at the shifted margins to k.totals, and reports
-// whether they are finite.
-func (d *deriver) addLevelTotals(k *block, b *booster, fit int, shard shardRows, s *scratch) bool {
+// addLevelTotals adds the sums of the last fit's validation rows in a shard at the shifted margins to totals, and
+// reports whether they are finite.
+func (d *deriver) addLevelTotals(totals []exactSum, k *block, b *booster, shard shardRows, s *scratch) bool {
+	if b.Level == noLevel {
+		return true
+	}
+	fit := len(b.Folds) - 1
 	sums := d.sumRows(k, fit, k.rowsOfFold(b.Folds[fit], shard, s), b.level.shift, shard, s)
-	totals := k.totals[b.firstLevelTotal():]
 	return totals[levelLoss].add(sums.loss) && totals[levelGradient].add(sums.gradient) &&
 		totals[levelHessian].add(sums.hessian)
 }

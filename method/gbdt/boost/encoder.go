@@ -148,7 +148,7 @@ func (e *encoder) encode(k *block, rows sourceRows, kept []int, memory []uint32)
 		k.markMissing(e.complete[i], cells[e.complete[i]*stride:][:n])
 	}
 	if t := e.timeline; t != nil && !k.validation {
-		t.storeFolds(k.folds[k.rows:], cells[t.Feature*stride:][:n])
+		t.markLatest(k.folds[k.rows:], cells[t.Feature*stride:][:n])
 	}
 	for i, f := range e.tallied {
 		k.pending.categories[i].store(k.rows, cells[f.feature*stride:][:n])

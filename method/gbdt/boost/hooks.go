@@ -70,6 +70,9 @@ func (Hooks) Prepare(_ context.Context, sample *choice.Sample, found *plan.Sampl
 				"lower model.bins to %d, or use fewer features or a linear model", len(spans), s.layout().size(), max(2, bins))
 		}
 		s.Folds = s.Folds[:2]
+		if s.Timeline != nil {
+			s.Folds[1], s.Timeline.OnlyLater = latestFold, true
+		}
 	}
 	found.Prepared, err = json.Marshal(s)
 	return err
@@ -139,9 +142,9 @@ func (s *setup) complete(j *job.Job) []choice.Decision {
 		choice.Decide("model.l2", m.L2, "the default for this loss and these row weights"),
 		choice.Decide("optimizer.rate", s.Rate, why),
 	}, func(d choice.Decision) bool { return !isAuto(j, d.Key) })
-	if s.Timeline != nil {
-		all = append(all, choice.Decide("data.split.time", s.Timeline.Column, "the rows are dated, so the trees are "+
-			"chosen for later ones: to predict rows of the same period, set data.split=random"))
+	if t := s.Timeline; t != nil {
+		why := "the rows are dated, so only the trees that help with the latest ones apply to later rows"
+		all = append(all, choice.Decide("data.split.time", t.Column, why))
 	}
 	return all
 }
@@ -152,8 +155,10 @@ func (s *setup) describeStop(j *job.Job) string {
 		return fmt.Sprintf("validation has chosen %d for the %d rows of the first fit, which makes %d for all rows", j.ChosenEpochs(), j.Refitted.Rows, s.Trees)
 	case j.Run.Stop != nil:
 		return "run.stop chooses the number"
-	case s.Timeline != nil:
+	case s.Timeline != nil && s.Timeline.OnlyLater:
 		return "validation on the latest rows chooses the number, and the model is fitted to all training rows"
+	case s.Timeline != nil:
+		return "validation on the latest rows chooses the number for later rows, and on random rows for all others"
 	case s.Folds[0] != 0:
 		return fmt.Sprintf("%.2g%% of the training rows choose the number, and are not fitted; set it to fit all rows", 100*s.FoldShare/param.Parts)
 	}

@@ -37,14 +37,6 @@ func levelRuleOf(j *job.Job) levelRule {
 	return logarithmicLevel
 }
 
-// These index the sums over the validation rows at the shifted margins, which are the last ones of a totaling round.
-const (
-	levelLoss = iota
-	levelGradient
-	levelHessian
-	levelTotals
-)
-
 // levelStopper applies early stopping to the loss after the best shift. It takes one step toward that shift in each
 // iteration, which is enough since a tree moves it little.
 type levelStopper struct {

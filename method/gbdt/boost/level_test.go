@@ -12,7 +12,8 @@ func TestShiftedLossApproachesTheBestFromAbove(t *testing.T) {
 	best := -share*math.Log(share) - (1-share)*math.Log(1-share)
 	for range 4 {
 		p := 1 / (1 + 19*math.Exp(-s.shift))
-		s.record([]float64{-share*math.Log(p) - (1-share)*math.Log(1-p), p - share, p * (1 - p)}, logarithmicLevel)
+		loss := -share*math.Log(p) - (1-share)*math.Log(1-p)
+		s.record([]float64{levelLoss: loss, levelGradient: p - share, levelHessian: p * (1 - p)}, logarithmicLevel)
 	}
 	if first, last := s.scores[0], s.scores[3]; first < best || first > best+0.05 || math.Abs(last-best) > 1e-6 {
 		t.Errorf("the scores are %v, and the best loss is %v", s.scores, best)

@@ -247,7 +247,7 @@ func (l *loader) addRows(k *block, rows *batch.CSR, kept []int) {
 		if !k.validation {
 			weight /= l.setup.WeightUnit
 		}
-		if !k.validation && l.setup.Timeline == nil { // the encoder stores the folds of a timeline
+		if !k.validation && (l.setup.Timeline == nil || k.folds[k.rows+i] != latestFold) { // see timeline.markLatest
 			k.folds[k.rows+i] = l.foldOf(rows, row)
 		}
 		if k.weights != nil {
@@ -285,14 +285,18 @@ func (l *loader) addMargins(k *block, rows *batch.CSR, kept []int) (margins []fl
 }
 
 // foldOf returns the validation fold of a training row, counted from 1. To shrink fold 1 to setup.FoldShare of its
-// size, a hash of the row number or of the group spreads the rest of its rows over the other folds.
+// size, a hash of the row number or of the group spreads the rest of its rows over the other folds. The same keeps
+// latestFold free for a timeline.
 func (l *loader) foldOf(rows *batch.CSR, i int) uint8 {
 	fold, hash := l.host.Plan().Part(rows, i), linalg.Mix(uint64(rows.FirstRow)+uint64(i))
 	if rows.Groups != nil {
 		hash = linalg.Mix(rows.Groups[i])
 	}
 	if fold == 1 && float64(hash>>11) >= l.setup.FoldShare*(1<<53) {
-		return uint8(2 + hash%(param.Parts-1))
+		fold = 2 + int(hash%(param.Parts-1))
+	}
+	if fold == latestFold && l.setup.Timeline != nil {
+		fold = 2 + int(hash%(param.Parts-2))
 	}
 	return uint8(fold)
 }

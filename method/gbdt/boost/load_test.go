@@ -78,12 +78,12 @@ func TestCodedBlocksGiveTheFoldsOfATimeline(t *testing.T) {
 	codedRows = 0
 	p := newProblem(t, recipe{loss: "mse", features: "an", rows: 1100, keys: "model.leaves=4"})
 	p.reshape(t, func(s *setup) {
-		s.Timeline = newTimeline(p.all, p.transform.Layout().Spans(), 1) // some rows lack that number
-		s.Trees, s.Folds, s.Level = 5, s.Folds[:2], quadraticLevel
+		s.Timeline = newTimeline("", 1, timesOf(p.all, p.transform.Layout().Spans()[1]), false) // some rows lack it
+		s.Trees, s.Folds, s.Level = 5, []int{0, 1, latestFold}, quadraticLevel
 	})
 	want, got := p.newCluster(t).train(t).booster, newCluster(t, p.plan, codedProblem{p, p.draw()}).train(t).booster
 	if scores := got.stopper.scores; !slices.Equal(scores, want.stopper.scores) || scores[0] == 0 ||
-		!slices.Equal(got.level.scores, want.level.scores) {
+		!slices.Equal(got.level.scores, want.level.scores) || !slices.Equal(got.period.scores, want.period.scores) {
 		t.Errorf("the validation scores are %v, want %v", scores, want.stopper.scores)
 	}
 }

@@ -23,6 +23,7 @@ const (
 	repeatedRows // 1 if the statistics show that model.init was fitted to many of the job's rows
 	reachedLimit // 1 if validation was still improving at the most trees that the job allows
 	lateGain     // see artifact.Report.LateGain
+	confinedIterations
 	figureCount
 )
 
@@ -33,6 +34,7 @@ func (b *booster) measure(forest *gbdt.Forest, repeats bool) []float64 {
 	}
 	figures[keptIterations] = float64(len(forest.Trees) / forest.Outputs)
 	figures[newIterations] = float64(len(b.kept()) / forest.Outputs)
+	figures[confinedIterations] = float64(b.confinedIterations())
 	// The patience may outlast a low limit, so the best iteration must also be among the last tenth.
 	if b.Stop.Patience > 0 && !b.done && b.iterations() == b.Trees && 10*b.bestIterations() > 9*b.Trees {
 		figures[reachedLimit] = 1
@@ -63,12 +65,15 @@ func (b *booster) measure(forest *gbdt.Forest, repeats bool) []float64 {
 func (Hooks) Report(r *artifact.Report, measured []float64, _ []byte) {
 	if len(measured) == figureCount {
 		r.Trees, r.LateGain = new(int(measured[keptIterations])), measured[lateGain]
+		r.ConfinedTrees = int(measured[confinedIterations])
 	}
 }
 
-// ChosenEpochs implements coordinator.EpochChooser. If validation has kept no tree, the second fit validates again.
+// ChosenEpochs implements coordinator.EpochChooser. If validation has kept no tree, or has chosen two numbers of them,
+// the second fit validates again.
 func (Hooks) ChosenEpochs(j *job.Job, measured []float64) int {
-	if len(measured) != figureCount || j.Run.Stop == nil && !isAuto(j, "model.trees") {
+	if len(measured) != figureCount || measured[confinedIterations] > 0 ||
+		j.Run.Stop == nil && !isAuto(j, "model.trees") {
 		return 0
 	}
 	return int(measured[newIterations])

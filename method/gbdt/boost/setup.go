@@ -49,7 +49,7 @@ type setup struct {
 	Folds     []int
 	FoldShare float64
 	Stop      stopRule
-	// Timeline is nil unless the folds are periods, although the job has no data.split.
+	// Timeline is nil unless the last fit validates on the latest rows, although the job has no data.split.
 	Timeline *timeline `json:",omitempty"`
 	// Level is how early stopping sees past the level of the validation rows (level.go).
 	Level levelRule `json:",omitempty"`
@@ -79,6 +79,9 @@ func (s setup) continues(logged *setup) bool {
 	s.RowBits = logged.RowBits
 	return reflect.DeepEqual(&s, logged)
 }
+
+// confinesTrees reports whether random rows choose further trees, which apply only to the training period.
+func (s *setup) confinesTrees() bool { return s.Timeline != nil && !s.Timeline.OnlyLater }
 
 // firstStatistic returns the number of the model's features, which is the index in s.Features of the first statistic.
 func (s *setup) firstStatistic() int {

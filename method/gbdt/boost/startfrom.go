@@ -11,7 +11,8 @@ import (
 // Offer implements warmstart.Offerer. A job takes only the number of the trees: the earlier trees themselves would pile
 // up from day to day, and keep what rows have taught that are long gone.
 func (Hooks) Offer(earlier *warmstart.EarlierJob, j *job.Job) (o warmstart.Offer) {
-	if trees := earlier.Report.Trees; trees != nil && isAuto(earlier.Job, "model.trees") {
+	trees := earlier.Report.Trees
+	if trees != nil && earlier.Report.ConfinedTrees == 0 && isAuto(earlier.Job, "model.trees") {
 		o.Searched.Epochs = cmp.Or(earlier.ChosenEpochs(), *trees)
 	}
 	// A default follows from the rows of the search, so it can differ only if one of the jobs gives the key.

@@ -96,7 +96,7 @@ func (s *setup) chooseStatistics(p *plan.Plan, null *gbdt.Model, spans []feature
 	if len(chosen) == 0 {
 		return
 	}
-	s.Statistics = &statisticsSetup{Features: chosen, ByTime: s.hasPeriods(p)}
+	s.Statistics = &statisticsSetup{Features: chosen, ByTime: hasPeriods(p)}
 	s.Statistics.chooseUnits(null, s.Bias, sample)
 	// The statistics of a feature mostly stand in for it and for each other, so trees get a smaller share of them all.
 	added := len(chosen) * s.width()

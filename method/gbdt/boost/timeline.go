@@ -1,7 +1,8 @@
 package boost
 
-// This file has the folds of a job that has dated rows, but no data.split. On random folds, trees would be rewarded for
-// memorizing each day, which harms their predictions of later ones.
+// This file is for jobs that have dated rows, but no data.split. Random validation rows reward trees for memorizing each
+// day, which helps with rows of the same period, and harms later ones. So two numbers of trees are chosen: one on the
+// latest rows, and one on random rows. The trees beyond the first number do not apply to later rows.
 
 import (
 	"slices"
@@ -12,56 +13,52 @@ import (
 	"parley/internal/parse/coltype"
 	"parley/internal/plan/choice"
 	"parley/internal/rows/batch"
+	"parley/method/gbdt"
 )
 
-// timeline divides the training rows into folds by the feature that dates them. As under data.split.time, fold 1 has
-// the latest rows and the last fold the earliest, with those that have no time.
+// timeline describes the feature that dates the training rows.
 type timeline struct {
 	Column  string
 	Feature int // indexes setup.Features
-	// Cuts has the earliest time of each fold but the last, and so descends.
-	Cuts []float32
+	// The latest fifth of the rows begins at Cut, and ends at End.
+	Cut, End float32
+	// OnlyLater says that the model is not for rows of the training period, so that no random rows validate.
+	OnlyLater bool
 }
 
-// findTimeline returns the timeline of a job that leaves its number of trees and its validation rows open, or nil. The
-// model is taken to be for later rows unless the test rows say otherwise.
-func findTimeline(sample *choice.Sample, spans []feature.Span) (_ *timeline, err error) {
+// latestFold has the latest rows of a timeline. The other rows are in the other folds, at random.
+const latestFold = param.Parts
+
+// findTimeline returns the timeline of a job that leaves its number of trees and its validation rows open. It returns
+// nil if the rows are not dated, or if the test rows show that the model is not for later ones.
+func findTimeline(sample *choice.Sample, spans []feature.Span) (*timeline, error) {
 	const testRows = 1 << 14 // enough for a median
 	j := sample.Job
 	if j.Data.Split != nil || j.Data.NoSplit || j.Data.Rules.IsFrozen() || !isAuto(j, "model.trees") {
 		return nil, nil
 	}
-	var test *batch.CSR
-	if sample.SampleTest != nil && !sample.Train.Sparse {
-		if test, err = sample.SampleTest(testRows); err != nil {
+	i := slices.IndexFunc(spans, func(s feature.Span) bool { return s.Numeric && s.Time && datesRows(sample.Rows, s) })
+	tested := sample.SampleTest != nil && !sample.Train.Sparse
+	if i < 0 && tested && !sample.Expanded {
+		// A plain number counts as a time only if the rows drift with it, and the test rows continue it.
+		drifting := selfcheck.DriftingColumn(j, sample.Sample, spans, sample.Train.Rows)
+		i = slices.IndexFunc(spans, func(s feature.Span) bool { return s.Numeric && s.Column == drifting })
+	}
+	if i < 0 {
+		return nil, nil
+	}
+	times := timesOf(sample.Rows, spans[i])
+	if tested {
+		test, err := sample.SampleTest(testRows)
+		if err != nil {
 			return nil, err
 		}
-	}
-	isLater := func(span feature.Span) bool {
-		later := timesOf(test, span)
-		return len(later) > 0 && coltype.AreLater(later.quantile, timesOf(sample.Rows, span).quantile)
-	}
-	for i, span := range spans {
-		if span.Numeric && span.Time && datesRows(sample.Rows, span) {
-			if test != nil && !isLater(span) {
-				return nil, nil
-			}
-			return newTimeline(sample.Rows, spans, i), nil
+		if later := timesOf(test, spans[i]); len(later) == 0 || !coltype.AreLater(later.quantile, times.quantile) {
+			return nil, nil
 		}
 	}
-	// A plain number counts as a time only if the test rows continue it, and the rows drift with it.
-	if test == nil || sample.Expanded {
-		return nil, nil
-	}
-	if !slices.ContainsFunc(spans, func(s feature.Span) bool { return s.Numeric && isLater(s) }) {
-		return nil, nil // that is faster to find than a drift
-	}
-	drifting := selfcheck.DriftingColumn(j, sample.Sample, spans, sample.Train.Rows)
-	i := slices.IndexFunc(spans, func(s feature.Span) bool { return s.Numeric && s.Column == drifting })
-	if i < 0 || !isLater(spans[i]) {
-		return nil, nil
-	}
-	return newTimeline(sample.Rows, spans, i), nil
+	// Trees that end at some time would break a constraint on it.
+	return newTimeline(spans[i].Column, i, times, tested || spans[i].Monotone != 0), nil
 }
 
 // datesRows reports whether a feature of datetimes could be the timestamp of some rows.
@@ -77,31 +74,42 @@ func datesRows(rows *batch.CSR, span feature.Span) bool {
 		LowerQuartile: times.quantile(0.25), UpperQuartile: times.quantile(0.75), Latest: times.quantile(1)}.DatesRows()
 }
 
-// newTimeline cuts a sample into folds of about equal sizes, which keep equal times together. It returns nil if the
-// sample has only one time.
-func newTimeline(rows *batch.CSR, spans []feature.Span, i int) *timeline {
-	t, times := &timeline{Column: spans[i].Column, Feature: i}, timesOf(rows, spans[i])
-	for part := param.Parts - 1; part > 0 && len(times) > 0; part-- {
-		if cut := times[len(times)*part/param.Parts]; cut > times[0] {
-			t.Cuts = append(t.Cuts, cut)
-		}
-	}
-	if t.Cuts = slices.Compact(t.Cuts); len(t.Cuts) == 0 {
+// newTimeline returns the timeline of a feature with the sampled times, or nil if nearly all of them are equal.
+func newTimeline(column string, feature int, times sortedTimes, onlyLater bool) *timeline {
+	cut := float32(times.quantile(1 - 1.0/param.Parts))
+	if len(times) == 0 || cut == times[0] {
 		return nil
 	}
-	return t
+	return &timeline{Column: column, Feature: feature, Cut: cut, End: times[len(times)-1], OnlyLater: onlyLater}
 }
 
-// storeFolds sets the folds of some rows from the encoder's cells of the feature. Only these exist both for sparse rows
-// and for coded blocks.
-func (t *timeline) storeFolds(dst []uint8, cells []uint32) {
+// markLatest sets the folds of some rows to latestFold or 0, by the encoder's cells of the feature. Only these exist
+// both for sparse rows and for coded blocks.
+func (t *timeline) markLatest(folds []uint8, cells []uint32) {
 	for i, cell := range cells {
-		fold := 0
-		for fold < len(t.Cuts) && (cell == missingCell || cell < sortKey(t.Cuts[fold])) {
-			fold++
+		folds[i] = 0
+		if cell != missingCell && cell >= sortKey(t.Cut) {
+			folds[i] = latestFold
 		}
-		dst[i] = uint8(1 + fold)
 	}
+}
+
+// confine returns a tree that adds nothing to the rows after End, and otherwise equals the given one.
+func (t *timeline) confine(tree gbdt.Tree) gbdt.Tree {
+	const later = 1 // the position of the new leaf. It counts one row, since no node may be empty.
+	confined := gbdt.Tree{
+		{Left: later + 1, Right: later, Feature: int32(t.Feature), Threshold: t.End, MissingLeft: true,
+			Rows: tree[0].Rows + 1},
+		{Rows: 1},
+	}
+	for _, n := range tree {
+		if !n.IsLeaf() {
+			n.Left += later + 1
+			n.Right += later + 1
+		}
+		confined = append(confined, n)
+	}
+	return confined
 }
 
 // numberAt returns the number that row i has in the feature with the input columns from first to end, unless it is
