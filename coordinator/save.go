@@ -12,7 +12,6 @@ package coordinator
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 
 	"parley/internal/artifact"
@@ -162,7 +161,7 @@ func (o *modelSaver) saveAhead() {
 // describeMetrics returns the metrics of a set of rows as one line, sorted by name.
 func describeMetrics(set plan.Set, metrics map[string]float64) string {
 	text := string(set) + " data:"
-	for _, name := range slices.Sorted(maps.Keys(metrics)) {
+	for _, name := range slices.Sorted(slices.Values(artifact.MetricNames(metrics))) {
 		text += fmt.Sprintf(" %s %.4f", name, metrics[name])
 	}
 	return text

@@ -27,6 +27,10 @@ func (s *Scorer) openProgram() (err error) {
 		s.Close()
 		return param.Errorf(param.Corrupt, "%s: the model describes no outputs: copy the model again", s.Stored.Dir())
 	}
+	if s.targets, err = custom.Targets(s.Job, s.Outputs); err != nil {
+		s.Close()
+		return err
+	}
 	s.quotedOutputs = quoteAll(buffer.Map(s.Outputs, func(o usermodel.Output) string { return o.Name }))
 	return nil
 }

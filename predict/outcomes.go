@@ -17,6 +17,10 @@ func (s *Scorer) Outcomes(dst []metric.Outcome, rows *batch.CSR, threshold float
 	}
 	var err error
 	dst = s.OutcomesOf(dst, s.centers.Apply(rows), threshold, func(rows *batch.CSR, into *metric.Summary) {
+		if s.Target != nil {
+			err = s.observeTarget(rows, into)
+			return
+		}
 		err = s.parameters.with(rows, func(rows *batch.CSR, weights []float32) {
 			s.model.Evaluate(rows, func(int) bool { return true }, weights, into)
 		})

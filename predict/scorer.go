@@ -47,12 +47,16 @@ type Scorer struct {
 	Recommender *recommend.Model
 	// Outputs are nil unless Output is Named. Such a model contains code, and needs AllowExec and Close.
 	Outputs []usermodel.Output
+	// Target is nil unless this is one of the Targets of such a model.
+	Target *Target
 	// OnPrint, unless it is nil, gets each line that the model's code prints, from any goroutine. It must be set before the
 	// Scorer is used.
 	OnPrint func(line string)
 
 	program             *custom.Saved // nil unless Output is Named, and then model is nil
-	quotedOutputs       []string      // the names of Outputs in JSON
+	targets             []*Target
+	whole               *Scorer  // the model that has Target
+	quotedOutputs       []string // the names of Outputs in JSON
 	allowsExec          bool
 	model               trainer.Model
 	classifier          models.Classifier  // nil unless each class has a probability

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"runtime"
 
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/process/panics"
@@ -30,14 +31,17 @@ type UserModel interface {
 	Gradients(ctx context.Context, servers ServerClient, b *batch.Block,
 		state, change []float32) (loss float64, err error)
 	// Evaluation reads the dense parameters that the servers have at the end of training, and returns a function that
-	// gives the mean loss of a prepared block. That function is safe for concurrent use.
-	Evaluation(ctx context.Context, servers ServerClient) (func(context.Context, *batch.Block) (float64, error), error)
+	// measures the model with them.
+	Evaluation(ctx context.Context, servers ServerClient) (BatchObserver, error)
 }
+
+// BatchObserver adds a prepared block to a summary. It is safe for concurrent use with different summaries.
+type BatchObserver func(ctx context.Context, b *batch.Block, into *metric.Summary) error
 
 // evaluateBatches is Host.Evaluate for a UserModel. Such a model gives only the mean loss of a batch, which may depend
 // on the other rows in it. So the rows are evaluated in random batches, as they were trained on.
 func (e *evaluator) evaluateBatches(ctx context.Context, model UserModel, units []plan.Unit) error {
-	meanLoss, err := model.Evaluation(ctx, e.config.Servers)
+	observe, err := model.Evaluation(ctx, e.config.Servers)
 	if err != nil {
 		return err
 	}
@@ -52,9 +56,7 @@ func (e *evaluator) evaluateBatches(ctx context.Context, model UserModel, units 
 				b.Seed = plan.EvaluationSeed(u, batches)
 				batches++
 				model.Prepare(b)
-				var loss float64
-				e.compute(func() { loss, err = meanLoss(ctx, b) })
-				sum.AddBatch(b.Rows(), loss)
+				e.compute(func() { err = observe(ctx, b, sum) })
 				return err
 			})
 			if err == nil {

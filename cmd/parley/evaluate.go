@@ -196,6 +196,9 @@ func (f *evaluateFlags) allowCode(model *predict.Scorer) error {
 	if _, err := f.Inputs(model, f.rows.Input); err != nil && hasCode(f.Models(model)) {
 		return err
 	}
+	if f.Predictions != "" { // no model is run
+		return nil
+	}
 	if err := f.code.apply(model); err != nil || f.Against == nil {
 		return err
 	}

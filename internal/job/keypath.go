@@ -26,11 +26,17 @@ func split(path string) []pathStep {
 	var steps []pathStep
 	t := reflect.TypeFor[Job]()
 	for more := true; more; {
-		if t != nil && t.Kind() == reflect.Map {
+		isMap := t != nil && t.Kind() == reflect.Map
+		if isMap && t.Elem().Kind() != reflect.Struct { // its names may have dots
 			return append(steps, pathStep{key: path, typ: t.Elem()})
 		}
 		var word, indexes string
 		word, path, more = strings.Cut(path, ".")
+		if isMap {
+			t = t.Elem()
+			steps = append(steps, pathStep{key: word, typ: t})
+			continue
+		}
 		if m := indexed.FindStringSubmatch(word); m != nil {
 			word, indexes = m[1], m[2]
 		}

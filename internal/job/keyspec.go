@@ -1,7 +1,6 @@
 package job
 
 import (
-	"cmp"
 	"encoding/json"
 	"reflect"
 	"slices"
@@ -51,7 +50,11 @@ func parseFields(known map[reflect.Type][]keySpec, t reflect.Type) map[reflect.T
 			optional: options == "omitempty",
 			rule:     parseRule(f.Tag.Get("jsonschema")),
 		})
-		if s, ok := isMapping(cmp.Or(typeOfItem(f.Type), f.Type)); ok {
+		inner := f.Type
+		if inner.Kind() == reflect.Slice || inner.Kind() == reflect.Map {
+			inner = inner.Elem()
+		}
+		if s, ok := isMapping(inner); ok {
 			parseFields(known, s)
 		}
 	}

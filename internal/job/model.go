@@ -90,6 +90,10 @@ func (m *Model) RowLoss() objective.Loss {
 	if m.ExpectedLabel {
 		loss.Metrics = slices.Concat(loss.Metrics, objective.Of("squared").Metrics)
 	}
+	if len(m.Targets) > 0 {
+		ofLoss := func(output string) []string { return m.Targets[output].Loss().Metrics }
+		loss.Metrics = slices.Concat(loss.Metrics, m.targetMetrics(ofLoss))
+	}
 	return loss
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"parley/internal/diagnostics/require"
+	"parley/internal/numeric/metric"
 	"parley/internal/numeric/objective"
 )
 
@@ -243,6 +244,9 @@ func (j *Job) EvaluatedMetrics() []string {
 	switch {
 	case j.Model.About().Recommends:
 		more = []string{"popularity_ndcg_at_10", "popularity_recall_at_10", "popularity_coverage"}
+	case len(j.Model.Targets) > 0:
+		ofTarget := func(output string) []string { return j.ForTarget(output).EvaluatedMetrics() }
+		return append([]string{"loss"}, j.Model.targetMetrics(ofTarget)...)
 	case len(loss.Metrics) == 0: // lsi has no metric to stop by, but is measured as nmf is
 		more = []string{"explained"}
 	case loss.Ranks:
@@ -274,6 +278,7 @@ func (j *Job) ComparedMetrics() []string {
 		return nil
 	}
 	return slices.DeleteFunc(j.EvaluatedMetrics(), func(name string) bool {
+		_, name = metric.CutTarget(name)
 		return slices.Contains(require.NotCompared, name) || strings.HasPrefix(name, "popularity_")
 	})
 }

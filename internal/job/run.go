@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"parley/internal/numeric/metric"
 	"parley/internal/process/panics"
 )
 
@@ -119,7 +120,8 @@ func (j *Job) StopByEvaluation() *EarlyStopping {
 func (s *EarlyStopping) HigherIsBetter() bool { return HigherIsBetter(s.Metric) }
 
 // HigherIsBetter reports whether larger values of a metric are better.
-func HigherIsBetter(metric string) bool {
+func HigherIsBetter(name string) bool {
+	_, name = metric.CutTarget(name)
 	higher := []string{"accuracy", "auc", "precision", "recall", "f1", "r2", "d2", "explained", "ndcg_at_1", "ndcg_at_5", "ndcg_at_10", "recall_at_10"}
-	return slices.Contains(higher, strings.TrimPrefix(metric, "popularity_"))
+	return slices.Contains(higher, strings.TrimPrefix(name, "popularity_"))
 }

@@ -100,6 +100,9 @@ func refine(s *jsonschema.Schema, t reflect.Type) {
 			in := p.AdditionalProperties
 			in.Minimum, in.Maximum = json.Number(f.rule.min), json.Number(f.rule.max)
 			in.MinItems, in.MaxItems = length(f.rule.minItems), length(f.rule.maxItems)
+			if kind.Elem().Kind() == reflect.Struct {
+				refine(in, kind.Elem())
+			}
 		case reflect.Slice:
 			if f.rule.fallback != "" {
 				list := reflect.New(kind).Elem()

@@ -72,13 +72,16 @@ func (b *modelBatch) readInput(dst *modelprocess.Input, in *usermodel.Input, wor
 	case usermodel.Integer:
 		dst.Integers = buffer.Resize(dst.Integers, b.rows*n)
 		for row, start := range b.starts {
-			halves := words[start:][:2*n]
 			for j := range n {
-				low, high := math.Float32bits(halves[2*j]), math.Float32bits(halves[2*j+1])
-				dst.Integers[row*n+j] = int64(uint64(high)<<32 | uint64(low))
+				dst.Integers[row*n+j] = integerOf(words[int(start)+2*j:])
 			}
 		}
 	}
+}
+
+// integerOf returns the integer in the first two words.
+func integerOf(words []float32) int64 {
+	return int64(uint64(math.Float32bits(words[1]))<<32 | uint64(math.Float32bits(words[0])))
 }
 
 // gatherWords appends n words from each of the starts.

@@ -10,6 +10,7 @@ import (
 
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -254,7 +255,11 @@ func (l *Learner) readDense(ctx context.Context, servers trainer.ServerClient, v
 }
 
 // Evaluation implements trainer.UserModel.
-func (l *Learner) Evaluation(ctx context.Context, servers trainer.ServerClient) (func(context.Context, *batch.Block) (float64, error), error) {
+func (l *Learner) Evaluation(ctx context.Context, servers trainer.ServerClient) (trainer.BatchObserver, error) {
+	targets, err := Targets(l.plan.Job, l.module.Outputs)
+	if err != nil {
+		return nil, err
+	}
 	frozen, err := l.frozenTensors(ctx, servers)
 	if err != nil {
 		return nil, err
@@ -270,26 +275,38 @@ func (l *Learner) Evaluation(ctx context.Context, servers trainer.ServerClient) 
 		}
 	}
 	l.runner.trained.Store(true)
-	return func(ctx context.Context, b *batch.Block) (float64, error) { return l.meanLoss(ctx, servers, set, b) }, nil
+	return func(ctx context.Context, b *batch.Block, into *metric.Summary) error {
+		result, err := l.evaluate(ctx, servers, set, b)
+		if err != nil {
+			return err
+		}
+		into.AddBatch(b.Rows(), result.Loss)
+		return observeTargets(into, targets, b, result.Outputs)
+	}, nil
 }
 
-// meanLoss evaluates a prepared block with the dense tensors of set, and with the tables that the servers have. It
-// returns NaN for a batch without a loss.
-func (l *Learner) meanLoss(ctx context.Context, servers trainer.ServerClient, set *tensorSet, b *batch.Block) (float64, error) {
+// evaluate returns the loss of a prepared block, which is NaN if it has none, and its outputs if the job has targets.
+// It uses the dense tensors of set, and the tables that the servers have.
+func (l *Learner) evaluate(ctx context.Context, servers trainer.ServerClient, set *tensorSet,
+	b *batch.Block) (result modelprocess.Result, err error) {
 	ready := b.Ready.(*modelBatch)
 	rows, err := servers.Values(ctx, l.Offsets(b))
 	if err != nil {
-		return 0, fmt.Errorf("read the model: %w", err)
+		return result, fmt.Errorf("read the model: %w", err)
 	}
 	if want := l.keys.tableValues(ready); len(rows) != want {
-		return 0, param.Errorf(param.Invalid, "the servers returned %d of %d parameters", len(rows), want)
+		return result, param.Errorf(param.Invalid, "the servers returned %d of %d parameters", len(rows), want)
 	}
 	request := ready.request(l.module.Encoding, modelprocess.Loss, b.Seed)
 	request.Tables, _ = l.keys.splitTables(rows, ready)
-	var loss float64
 	err = l.use(ctx, func(p *modelprocess.Process, has *processState) (err error) {
-		loss, err = has.loss(ctx, p, set, l.keys, ready, request)
-		return err
+		result.Loss, err = has.loss(ctx, p, set, l.keys, ready, request)
+		if err != nil || len(l.plan.Job.Model.Targets) == 0 {
+			return err
+		}
+		predicting := ready.request(l.module.Encoding, modelprocess.Outputs, b.Seed)
+		predicting.Tables = request.Tables
+		return has.computeWith(ctx, p, set, predicting, &result)
 	})
-	return loss, err
+	return result, err
 }

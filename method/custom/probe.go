@@ -140,7 +140,10 @@ func (r *Runner) Probe(ctx context.Context, j *job.Job, train *plan.Manifest, ro
 		}
 		return p.run(ctx, process, &found)
 	})
-	return found, err
+	if err != nil {
+		return found, err
+	}
+	return found, checkTargets(j, found.Probe.Outputs, &p.rows)
 }
 
 // inspect refuses a PyTorch module that would not train as in PyTorch.

@@ -52,7 +52,7 @@ type batchSums struct {
 	Notes      [2]offline.Notes
 }
 
-func newBatchTask(model *predict.Scorer, data []*offline.Dataset, o Options) (offline.Task, error) {
+func newBatchTask(model *predict.Scorer, data []*offline.Dataset, o Options) (*batchTask, error) {
 	if err := o.check(model); err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package evaluate
 
 import (
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/drift"
+	"parley/internal/job"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/predict"
@@ -20,25 +22,26 @@ type Interval struct {
 	High float64 `json:"high"`
 }
 
-// checkOwnLoss rejects the options that need more of a model than the loss of a batch.
+// checkOwnLoss rejects the options that need more of a user's own model than its loss and its targets give.
 func (o *Options) checkOwnLoss(model *predict.Scorer) error {
+	targets := slices.Collect(maps.Values(model.Job.Model.Targets))
+	isLogistic := func(t job.Target) bool { return t.Kind == "logistic" }
 	flag, advice := "", "omit it"
 	switch {
-	case len(o.By) > 0:
-		flag, advice = "--by", "select a segment with --where"
+	case len(o.By) > 0 && len(targets) == 0:
+		flag, advice = "--by", "train it with model.targets, or select a segment with --where"
 	case o.Importance:
 		flag = "--importance"
-	case o.Threshold != nil:
-		flag = "--threshold"
+	case o.Threshold != nil && !slices.ContainsFunc(targets, isLogistic):
+		flag, advice = "--threshold", "it needs one of model.targets of the kind logistic"
 	case o.Unlabeled:
 		flag, advice = "--unlabeled", "give rows with all columns that the loss reads"
-	case o.Predictions != "":
-		flag = "--predictions"
+	case o.Predictions != "" && (len(targets) != 1 || targets[0].Kind == "softmax"):
+		flag, advice = "--predictions", "it needs model.targets with a single output of one number"
 	default:
 		return nil
 	}
-	return param.Errorf(param.Invalid, "%s does not apply to a %s model, which is measured only by the loss that its own "+
-		"code computes for whole batches: %s", flag, model.Stored.Kind, advice)
+	return param.Errorf(param.Invalid, "%s does not apply to this %s model: %s", flag, model.Stored.Kind, advice)
 }
 
 func (t *batchTask) result(sums *batchSums) (*Result, error) {

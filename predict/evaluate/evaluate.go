@@ -249,7 +249,7 @@ func (e *Evaluator) readBaseline(m *artifact.Model) error {
 		return param.Errorf(param.Corrupt, "%s: %w", filepath.Join(m.Dir(), artifact.BaselineFile), err)
 	}
 	switch {
-	case text != nil:
+	case text != nil, e.models[0].Target != nil:
 	case !kind.Of(m.Kind).Supervised():
 		e.warn(NoBaseline, "drift is not measured: %s models store no statistics of their training data", kind.Of(m.Kind).Component)
 	default:

@@ -116,6 +116,7 @@ func newStoredPredictions(ctx context.Context, m *subject, o *Options) (*storedP
 		s.form = storedExpected
 	case m.Job.Model.ExpectedLabel: // the probabilities of more classes do not follow from their mean
 		s.objective = objective.Of("squared").New(objective.Settings{})
+	case m.Target != nil:
 	case m.Output == predict.Class:
 		s.form = storedClasses
 	case s.objective.Labels == objective.TwoClasses:
@@ -261,6 +262,9 @@ func (s *storedPredictions) parseNumber(cells *table.Batch, column, row int, isP
 // parseMargin returns the margin that gives a row's prediction, since losses are functions of margins.
 func (s *storedPredictions) parseMargin(cells *table.Batch, row int) (float64, error) {
 	link := s.objective.Link
+	if s.model.Target != nil { // its predictions are margins
+		link = objective.Of("squared").Link
+	}
 	x, err := s.parseNumber(cells, 0, row, link == objective.Logit)
 	switch {
 	case err != nil:

@@ -15,6 +15,9 @@ func NewTask(ctx context.Context, model *predict.Scorer, data []*offline.Dataset
 	if model.Output == predict.Items {
 		return newRecommenderTask(ctx, model, data, o)
 	}
+	if len(model.Job.Model.Targets) > 0 {
+		return newTargetsTask(ctx, model, data, o)
+	}
 	if model.Output == predict.Named {
 		return newBatchTask(model, data, o)
 	}

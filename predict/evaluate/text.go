@@ -10,6 +10,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/drift"
 	"parley/internal/linalg/buffer"
+	"parley/internal/numeric/metric"
 )
 
 // Table is a part of a Result, formatted for people. The terminal and the HTML report show the same tables.
@@ -84,10 +85,11 @@ func (r *Result) AgainstTable() Table {
 }
 
 // winner names the better model, if the interval excludes 0.
-func (d Difference) winner(metric string) string {
-	lowerIsBetter := slices.Contains([]string{"loss", "logloss", "hinge_loss", "poisson_deviance", "gamma_deviance", "tweedie_deviance", "pinball_loss", "rmse", "mse", "mae", "perplexity"}, metric)
+func (d Difference) winner(name string) string {
+	_, name = metric.CutTarget(name)
+	lowerIsBetter := slices.Contains([]string{"loss", "logloss", "hinge_loss", "poisson_deviance", "gamma_deviance", "tweedie_deviance", "pinball_loss", "rmse", "mse", "mae", "perplexity"}, name)
 	switch {
-	case metric == "mean_prediction" || metric == "coverage":
+	case name == "mean_prediction" || name == "coverage":
 		return undefined
 	case d.Low == nil || *d.Low <= 0 && *d.High >= 0:
 		return "unclear"

@@ -99,6 +99,11 @@ func (r *unitReader) scoreBatch(ctx context.Context, b *offline.Batch) error {
 // score sets the outcomes of a model.
 func (r *unitReader) score(model int, b *offline.Batch) (err error) {
 	m, first := r.models[model], b.Features.FirstRow
+	if m.Target != nil && r.stored == nil {
+		if err := r.readTargetLabels(m.Target, b); err != nil {
+			return err
+		}
+	}
 	if r.stored != nil {
 		err = r.scoreStored(b)
 	} else {

@@ -3,6 +3,7 @@ package offline
 import (
 	"parley/datashard"
 	"parley/internal/artifact"
+	"parley/internal/job"
 )
 
 // targetSource is Source for Input.TargetsOnly. Such a table was not made like the training data, so it has a header
@@ -16,7 +17,11 @@ func targetSource(m *artifact.Model) (s datashard.Source, err error) {
 	if err != nil {
 		return s, err
 	}
-	t = t.WithoutFeatures(j.Data.Label, m.LabelNames)
+	label := j.Data.Label
+	for _, target := range j.Model.Targets { // such a model has only one here
+		label = &job.Label{Column: target.Label}
+	}
+	t = t.WithoutFeatures(label, m.LabelNames)
 	transform, err := t.MarshalJSON()
 	return datashard.Source{Format: "csv", Fitted: &datashard.FittedInput{Transform: transform,
 		Columns: t.Columns()}}, err

@@ -32,6 +32,12 @@ func Summary(s *metric.Summary) *parleyv1.Summary {
 	if len(s.Residuals) > 0 {
 		m.Residuals = Pack(s.Residuals)
 	}
+	if len(s.Targets) > 0 {
+		m.Targets = map[string]*parleyv1.Summary{}
+	}
+	for output, target := range s.Targets {
+		m.Targets[output] = Summary(target)
+	}
 	m.Images = make([]uint32, len(s.Scores.Images))
 	last := uint32(0)
 	for i, image := range s.Scores.Images {
@@ -66,6 +72,13 @@ func FromSummary(m *parleyv1.Summary) (*metric.Summary, error) {
 	for i, d := range m.GetImages() {
 		last += d
 		s.Scores.Images[i] = last
+	}
+	for output, packed := range m.GetTargets() {
+		target, err := FromSummary(packed)
+		if err != nil {
+			return nil, err
+		}
+		*s.Target(output) = *target
 	}
 	s.Unpack()
 	return s, cmp.Or(unpackIfAny(m.GetCustom(), &s.Custom), unpackIfAny(m.GetResiduals(), &s.Residuals),

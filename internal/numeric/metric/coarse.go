@@ -1,5 +1,7 @@
 package metric
 
+import "maps"
+
 // scoreLevels sets the resolution of Coarsened: adjacent scores are merged as long as they hold at most 1/scoreLevels of
 // each class.
 const scoreLevels = 200
@@ -26,6 +28,10 @@ func (s *Summary) Coarsened() *Summary {
 			append(coarse.Positives, all.Positives[i]), append(coarse.Negatives, all.Negatives[i])
 	}
 	short.Scores = coarse
+	short.Targets = maps.Clone(s.Targets)
+	for output, target := range s.Targets {
+		short.Targets[output] = target.Coarsened()
+	}
 	return &short
 }
 

@@ -70,6 +70,9 @@ type Summary struct {
 
 	Custom Custom `json:"custom,omitzero"`
 
+	// Targets has a summary for each output of Batches that predicts a label.
+	Targets map[string]*Summary `json:"targets,omitempty"`
+
 	// Ranking is that of a model that recommends, which has no other metrics.
 	Ranking *Ranking `json:"ranking,omitempty"`
 	// Largest is the largest confidence in the loss of a model that recommends, or the largest label of Counts and
@@ -335,6 +338,9 @@ func (s *Summary) Merge(o *Summary) error {
 	if err := o.checkConfusion(); err != nil {
 		return err
 	}
+	if err := s.mergeTargets(o); err != nil {
+		return err
+	}
 	if o.Ranking != nil {
 		if s.Ranking == nil {
 			s.Ranking = new(Ranking)
@@ -427,6 +433,9 @@ func (s *Summary) Metrics() map[string]float64 {
 		put("f1", f1, 1)
 	case Batches:
 		put("loss", s.Loss, s.Weight)
+		for output, target := range s.Targets {
+			AddOfTarget(m, target.Metrics(), output, len(s.Targets))
+		}
 	case Grades:
 		return s.Groups.Metrics()
 	case Projection:

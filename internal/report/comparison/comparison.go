@@ -18,6 +18,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan/choice"
 	"parley/internal/process/panics"
@@ -303,8 +304,11 @@ func Metrics(m *artifact.Metrics) (of []string, rows []Row) {
 			of = append(of, set)
 		}
 	}
-	for _, name := range artifact.MetricOrder {
-		if len(of) == 0 || !has(metricsOf(m, of[0]), name) { // als has no metrics of its training rows
+	if len(of) == 0 {
+		return nil, nil
+	}
+	for _, name := range artifact.MetricNames(metricsOf(m, of[0])) { // als has no metrics of its training rows
+		if _, short := metric.CutTarget(name); !slices.Contains(artifact.MetricOrder, short) {
 			continue
 		}
 		row := Row{Title: name}

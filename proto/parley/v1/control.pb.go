@@ -3123,6 +3123,7 @@ type Summary struct {
 	SpreadWeights float64                `protobuf:"fixed64,49,opt,name=spread_weights,json=spreadWeights,proto3" json:"spread_weights,omitempty"` // see metric.Spread
 	SpreadLosses  float64                `protobuf:"fixed64,50,opt,name=spread_losses,json=spreadLosses,proto3" json:"spread_losses,omitempty"`
 	SpreadSquares float64                `protobuf:"fixed64,51,opt,name=spread_squares,json=spreadSquares,proto3" json:"spread_squares,omitempty"`
+	Targets       map[string]*Summary    `protobuf:"bytes,52,rep,name=targets,proto3" json:"targets,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by output
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3414,6 +3415,13 @@ func (x *Summary) GetSpreadSquares() float64 {
 		return x.SpreadSquares
 	}
 	return 0
+}
+
+func (x *Summary) GetTargets() map[string]*Summary {
+	if x != nil {
+		return x.Targets
+	}
+	return nil
 }
 
 type Saved struct {
@@ -6584,7 +6592,8 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12#\n" +
 	"\x04unit\x18\x02 \x01(\v2\x0f.parley.v1.UnitR\x04unit\x12,\n" +
 	"\asummary\x18\x03 \x01(\v2\x12.parley.v1.SummaryR\asummary\x12&\n" +
-	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\"\x9d\t\n" +
+	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\"\xa8\n" +
+	"\n" +
 	"\aSummary\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04bits\x18\x02 \x01(\x05R\x04bits\x12\x12\n" +
@@ -6624,10 +6633,14 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x0elargest_weight\x180 \x01(\x01R\rlargestWeight\x12%\n" +
 	"\x0espread_weights\x181 \x01(\x01R\rspreadWeights\x12#\n" +
 	"\rspread_losses\x182 \x01(\x01R\fspreadLosses\x12%\n" +
-	"\x0espread_squares\x183 \x01(\x01R\rspreadSquares\x1a<\n" +
+	"\x0espread_squares\x183 \x01(\x01R\rspreadSquares\x129\n" +
+	"\atargets\x184 \x03(\v2\x1f.parley.v1.Summary.TargetsEntryR\atargets\x1a<\n" +
 	"\x0eConfusionEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xdb\x01\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1aN\n" +
+	"\fTargetsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12(\n" +
+	"\x05value\x18\x02 \x01(\v2\x12.parley.v1.SummaryR\x05value:\x028\x01\"\xdb\x01\n" +
 	"\x05Saved\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
 	"\x06sha256\x18\x02 \x01(\tR\x06sha256\x12\x18\n" +
@@ -6871,7 +6884,7 @@ func file_parley_v1_control_proto_rawDescGZIP() []byte {
 	return file_parley_v1_control_proto_rawDescData
 }
 
-var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 76)
+var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 77)
 var file_parley_v1_control_proto_goTypes = []any{
 	(*AgentMessage)(nil),       // 0: parley.v1.AgentMessage
 	(*Hello)(nil),              // 1: parley.v1.Hello
@@ -6949,11 +6962,12 @@ var file_parley_v1_control_proto_goTypes = []any{
 	nil,                        // 73: parley.v1.Resources.StoredEntry
 	nil,                        // 74: parley.v1.Snapped.PartsEntry
 	nil,                        // 75: parley.v1.Summary.ConfusionEntry
-	(*Spent)(nil),              // 76: parley.v1.Spent
-	(*Fault)(nil),              // 77: parley.v1.Fault
-	(*Claim)(nil),              // 78: parley.v1.Claim
-	(*GetRowsRequest)(nil),     // 79: parley.v1.GetRowsRequest
-	(*GetRowsReply)(nil),       // 80: parley.v1.GetRowsReply
+	nil,                        // 76: parley.v1.Summary.TargetsEntry
+	(*Spent)(nil),              // 77: parley.v1.Spent
+	(*Fault)(nil),              // 78: parley.v1.Fault
+	(*Claim)(nil),              // 79: parley.v1.Claim
+	(*GetRowsRequest)(nil),     // 80: parley.v1.GetRowsRequest
+	(*GetRowsReply)(nil),       // 81: parley.v1.GetRowsReply
 }
 var file_parley_v1_control_proto_depIdxs = []int32{
 	1,   // 0: parley.v1.AgentMessage.hello:type_name -> parley.v1.Hello
@@ -6993,91 +7007,93 @@ var file_parley_v1_control_proto_depIdxs = []int32{
 	72,  // 34: parley.v1.Heartbeat.job_memory:type_name -> parley.v1.Heartbeat.JobMemoryEntry
 	6,   // 35: parley.v1.Heartbeat.unreached:type_name -> parley.v1.LinkFailure
 	73,  // 36: parley.v1.Resources.stored:type_name -> parley.v1.Resources.StoredEntry
-	76,  // 37: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
+	77,  // 37: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
 	11,  // 38: parley.v1.RangeStatus.tallies:type_name -> parley.v1.Tally
 	12,  // 39: parley.v1.Tally.step:type_name -> parley.v1.Step
-	77,  // 40: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
+	78,  // 40: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
 	32,  // 41: parley.v1.Fitted.unit:type_name -> parley.v1.Unit
-	77,  // 42: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
+	78,  // 42: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
 	32,  // 43: parley.v1.Fitted.merged:type_name -> parley.v1.Unit
-	77,  // 44: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
-	77,  // 45: parley.v1.Created.fault:type_name -> parley.v1.Fault
+	78,  // 44: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
+	78,  // 45: parley.v1.Created.fault:type_name -> parley.v1.Fault
 	19,  // 46: parley.v1.Probed.found:type_name -> parley.v1.Found
-	77,  // 47: parley.v1.Probed.fault:type_name -> parley.v1.Fault
+	78,  // 47: parley.v1.Probed.fault:type_name -> parley.v1.Fault
 	21,  // 48: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
 	19,  // 49: parley.v1.Recalled.found:type_name -> parley.v1.Found
-	77,  // 50: parley.v1.Recalled.fault:type_name -> parley.v1.Fault
-	77,  // 51: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
-	77,  // 52: parley.v1.Copied.fault:type_name -> parley.v1.Fault
-	77,  // 53: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
+	78,  // 50: parley.v1.Recalled.fault:type_name -> parley.v1.Fault
+	78,  // 51: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
+	78,  // 52: parley.v1.Copied.fault:type_name -> parley.v1.Fault
+	78,  // 53: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
 	21,  // 54: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
 	74,  // 55: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
-	77,  // 56: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
+	78,  // 56: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
 	21,  // 57: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
-	77,  // 58: parley.v1.Committed.fault:type_name -> parley.v1.Fault
-	77,  // 59: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
+	78,  // 58: parley.v1.Committed.fault:type_name -> parley.v1.Fault
+	78,  // 59: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
 	30,  // 60: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
-	77,  // 61: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
-	77,  // 62: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
-	76,  // 63: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
+	78,  // 61: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
+	78,  // 62: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
+	77,  // 63: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
 	32,  // 64: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
 	34,  // 65: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
-	77,  // 66: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
+	78,  // 66: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
 	75,  // 67: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
-	77,  // 68: parley.v1.Saved.fault:type_name -> parley.v1.Fault
-	38,  // 69: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
-	39,  // 70: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
-	41,  // 71: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
-	44,  // 72: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
-	45,  // 73: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
-	57,  // 74: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
-	58,  // 75: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
-	60,  // 76: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
-	61,  // 77: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
-	62,  // 78: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
-	64,  // 79: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
-	63,  // 80: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
-	43,  // 81: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
-	46,  // 82: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
-	48,  // 83: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
-	49,  // 84: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
-	52,  // 85: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
-	53,  // 86: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
-	55,  // 87: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
-	65,  // 88: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
-	66,  // 89: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
-	50,  // 90: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
-	51,  // 91: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
-	3,   // 92: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
-	40,  // 93: parley.v1.CoordinatorMessage.absent:type_name -> parley.v1.Absent
-	47,  // 94: parley.v1.CoordinatorMessage.recall:type_name -> parley.v1.Recall
-	67,  // 95: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
-	42,  // 96: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
-	42,  // 97: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
-	32,  // 98: parley.v1.Fit.units:type_name -> parley.v1.Unit
-	56,  // 99: parley.v1.Create.ranges:type_name -> parley.v1.Range
-	21,  // 100: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
-	21,  // 101: parley.v1.Recall.from:type_name -> parley.v1.CheckpointName
-	21,  // 102: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
-	21,  // 103: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
-	54,  // 104: parley.v1.Commit.fitted:type_name -> parley.v1.FittedFile
-	30,  // 105: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
-	59,  // 106: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
-	59,  // 107: parley.v1.Release.workers:type_name -> parley.v1.Assignment
-	32,  // 108: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
-	78,  // 109: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
-	62,  // 110: parley.v1.StreamOrder.save:type_name -> parley.v1.Save
-	77,  // 111: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
-	77,  // 112: parley.v1.Heartbeat.FailedEntry.value:type_name -> parley.v1.Fault
-	0,   // 113: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
-	79,  // 114: parley.v1.Control.GetDictionary:input_type -> parley.v1.GetRowsRequest
-	37,  // 115: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
-	80,  // 116: parley.v1.Control.GetDictionary:output_type -> parley.v1.GetRowsReply
-	115, // [115:117] is the sub-list for method output_type
-	113, // [113:115] is the sub-list for method input_type
-	113, // [113:113] is the sub-list for extension type_name
-	113, // [113:113] is the sub-list for extension extendee
-	0,   // [0:113] is the sub-list for field type_name
+	76,  // 68: parley.v1.Summary.targets:type_name -> parley.v1.Summary.TargetsEntry
+	78,  // 69: parley.v1.Saved.fault:type_name -> parley.v1.Fault
+	38,  // 70: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
+	39,  // 71: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
+	41,  // 72: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
+	44,  // 73: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
+	45,  // 74: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
+	57,  // 75: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
+	58,  // 76: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
+	60,  // 77: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
+	61,  // 78: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
+	62,  // 79: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
+	64,  // 80: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
+	63,  // 81: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
+	43,  // 82: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
+	46,  // 83: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
+	48,  // 84: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
+	49,  // 85: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
+	52,  // 86: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
+	53,  // 87: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
+	55,  // 88: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
+	65,  // 89: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
+	66,  // 90: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
+	50,  // 91: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
+	51,  // 92: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
+	3,   // 93: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
+	40,  // 94: parley.v1.CoordinatorMessage.absent:type_name -> parley.v1.Absent
+	47,  // 95: parley.v1.CoordinatorMessage.recall:type_name -> parley.v1.Recall
+	67,  // 96: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
+	42,  // 97: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
+	42,  // 98: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
+	32,  // 99: parley.v1.Fit.units:type_name -> parley.v1.Unit
+	56,  // 100: parley.v1.Create.ranges:type_name -> parley.v1.Range
+	21,  // 101: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
+	21,  // 102: parley.v1.Recall.from:type_name -> parley.v1.CheckpointName
+	21,  // 103: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
+	21,  // 104: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
+	54,  // 105: parley.v1.Commit.fitted:type_name -> parley.v1.FittedFile
+	30,  // 106: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
+	59,  // 107: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
+	59,  // 108: parley.v1.Release.workers:type_name -> parley.v1.Assignment
+	32,  // 109: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
+	79,  // 110: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
+	62,  // 111: parley.v1.StreamOrder.save:type_name -> parley.v1.Save
+	78,  // 112: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
+	78,  // 113: parley.v1.Heartbeat.FailedEntry.value:type_name -> parley.v1.Fault
+	34,  // 114: parley.v1.Summary.TargetsEntry.value:type_name -> parley.v1.Summary
+	0,   // 115: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
+	80,  // 116: parley.v1.Control.GetDictionary:input_type -> parley.v1.GetRowsRequest
+	37,  // 117: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
+	81,  // 118: parley.v1.Control.GetDictionary:output_type -> parley.v1.GetRowsReply
+	117, // [117:119] is the sub-list for method output_type
+	115, // [115:117] is the sub-list for method input_type
+	115, // [115:115] is the sub-list for extension type_name
+	115, // [115:115] is the sub-list for extension extendee
+	0,   // [0:115] is the sub-list for field type_name
 }
 
 func init() { file_parley_v1_control_proto_init() }
@@ -7148,7 +7164,7 @@ func file_parley_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_control_proto_rawDesc), len(file_parley_v1_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   76,
+			NumMessages:   77,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

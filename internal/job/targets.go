@@ -1,0 +1,39 @@
+package job
+
+import (
+	"maps"
+	"slices"
+
+	"parley/internal/job/kind"
+	"parley/internal/numeric/metric"
+	"parley/internal/numeric/objective"
+)
+
+// Target says what an output of a custom model predicts. The output then has the metrics of that kind.
+type Target struct {
+	Label string `json:"label" jsonschema:"required,minLength=1" jsonschema_description:"Column with the label, which the model must read."`
+	Kind  string `json:"kind" jsonschema:"required,enum=logistic,enum=softmax,enum=linear,enum=poisson" jsonschema_description:"What the output is: a logit (logistic), a logit for each class (softmax), the label's mean (linear), or its logarithm (poisson)."`
+}
+
+// Loss returns the loss whose metrics the target has.
+func (t Target) Loss() objective.Loss { return kind.Of(t.Kind).Loss("") }
+
+// TargetOutputs returns the outputs of model.targets, sorted.
+func (o *CustomOptions) TargetOutputs() []string { return slices.Sorted(maps.Keys(o.Targets)) }
+
+// ForTarget returns a job of the built-in kind that is measured as an output of this job's model is.
+func (j *Job) ForTarget(output string) *Job {
+	other := *j
+	other.Model = Model{Kind: j.Model.Targets[output].Kind}
+	return &other
+}
+
+// targetMetrics returns the names of the metrics that of gives for each target.
+func (o *CustomOptions) targetMetrics(of func(output string) []string) (names []string) {
+	for _, output := range o.TargetOutputs() {
+		for _, name := range of(output) {
+			names = append(names, metric.TargetNames(output, name, len(o.Targets))...)
+		}
+	}
+	return names
+}
