@@ -110,6 +110,17 @@ func (s *Scorer) Close() {
 	}
 }
 
+// ScoreRequest is ScoreContext for a request to a server of a model whose Output is Named. Its rows may share a batch
+// with those of other requests, which can change the last digits.
+func (s *Scorer) ScoreRequest(ctx context.Context, dst *Scores, rows *batch.CSR) (err error) {
+	s.reset(dst, rows)
+	if err := s.CheckExec(); err != nil {
+		return err
+	}
+	dst.Named, err = s.program.JoinedOutputs(ctx, rows)
+	return err
+}
+
 // scoreNamed sets dst.Named.
 func (s *Scorer) scoreNamed(ctx context.Context, dst *Scores, rows *batch.CSR) (err error) {
 	if err := s.CheckExec(); err != nil {

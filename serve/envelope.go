@@ -45,9 +45,11 @@ func (c *call) readEnvelope() (*envelope, error) {
 		}
 		e.signature = s
 	}
-	c.source = e.source
-	return e, c.readParameters(e.params, signatureNames)
+	c.source = decode.WithContext(e.source, e.params.Member(contextParameter))
+	return e, c.readParameters(e.params, envelopeParameters)
 }
+
+var envelopeParameters = append([]string{contextParameter}, signatureNames...)
 
 var envelopeKeys = []string{"instances", "dataframe_records", "inputs", "dataframe_split", "params", "signature_name"}
 

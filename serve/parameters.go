@@ -20,6 +20,7 @@ const (
 	topParameter         = "top"
 	includeSeenParameter = "include_seen"
 	intervalParameter    = "interval"
+	contextParameter     = "context"
 )
 
 // The default and maximum number of documents, features or items listed per row.
@@ -97,6 +98,8 @@ func (c *call) checkPlace(name string, value jsonl.Cursor, place string) {
 	case slices.Contains(signatureNames, name):
 		advice = fmt.Sprintf(`request it with "params": {%q: true}, or in the Open Inference Protocol with `+
 			`"outputs": [{"name": %[1]q}]`, name)
+	case name == contextParameter && value.Peek() == '{':
+		advice = `put it in the request's "params", or repeat its fields in each row or tensor`
 	case place == amongParameters:
 	case name == topParameter, name == whereParameter, name == intervalParameter, recommends && name == includeSeenParameter:
 		advice = `put it in the request's "params", or in the Open Inference Protocol in its "parameters"`

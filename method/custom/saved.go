@@ -5,6 +5,7 @@ import (
 	"context"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"sync"
 
@@ -25,6 +26,10 @@ const heldTableValues = 1 << 25
 // predictionSeed is the seed of all predicted batches, so that a model with noise gives the same outputs each time.
 const predictionSeed = 0
 
+// leastBatch is the least size of the batches that are predicted, beside run.batch, for which the model has had memory.
+// Smaller ones would mostly cost Python's overhead.
+const leastBatch = 256
+
 // Saved computes the outputs and the loss of a saved model.
 type Saved struct {
 	job     *job.Job
@@ -35,6 +40,7 @@ type Saved struct {
 	dense   *tensorSet
 	file    *artifact.TensorFile
 	held    [][]float32 // by Module.Tables; nil for a table that stays in the file
+	joiner  *joiner
 
 	mu struct {
 		sync.Mutex
@@ -51,6 +57,7 @@ func Open(stored *artifact.Model, j *job.Job, print func(line string)) (_ *Saved
 		return nil, param.Errorf(param.Corrupt, "%s: the model's job does not match its tensors: copy the model again", stored.Dir())
 	}
 	s := &Saved{job: onThisMachine(j), module: module, keys: newKeyMap(module), print: print, dense: new(tensorSet)}
+	s.joiner = &joiner{module: module, most: runtime.GOMAXPROCS(0), compute: s.Outputs, dependent: s.reportDependence}
 	if s.archive, err = stored.Read(artifact.CodeFile); err != nil {
 		return nil, err
 	}
@@ -139,6 +146,7 @@ func (s *Saved) Start(ctx context.Context) error {
 
 // Close ends the processes. It may be called more than once.
 func (s *Saved) Close() {
+	defer s.joiner.running.Wait() // its batches fail from now on
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.runner != nil {
@@ -153,8 +161,6 @@ func (s *Saved) Outputs(ctx context.Context, rows *batch.CSR) ([][]float32, erro
 	outputs := buffer.Map(s.module.Outputs, func(o usermodel.Output) []float32 {
 		return make([]float32, rows.Rows()*usermodel.Elements(o.Shape))
 	})
-	// The model has had memory for the batches of its training. Smaller ones would mostly cost Python's overhead.
-	const leastBatch = 256
 	for some := range slices.Chunk(goodRows(rows), max(leastBatch, s.job.Run.Batch)) {
 		b, request, err := s.request(rows, some, modelprocess.Outputs, predictionSeed)
 		if err != nil {
@@ -172,6 +178,17 @@ func (s *Saved) Outputs(ctx context.Context, rows *batch.CSR) ([][]float32, erro
 		}
 	}
 	return outputs, nil
+}
+
+// JoinedOutputs is Outputs for good rows, which may share their batch with those of concurrent calls.
+func (s *Saved) JoinedOutputs(ctx context.Context, rows *batch.CSR) ([][]float32, error) {
+	return s.joiner.outputs(ctx, rows)
+}
+
+func (s *Saved) reportDependence() {
+	if s.print != nil {
+		s.print("(its outputs depend on the other rows of a batch, so concurrent requests are not joined)")
+	}
 }
 
 // scatterOutput copies an output of a batch of so many rows to the given rows of dst.

@@ -24,6 +24,7 @@ type Echo struct {
 
 	model    *predict.Model
 	verbatim bool   // the JSON of the body can be copied as it is
+	shared   bool   // the rows also get the fields of a context
 	text     []byte // the rows that were rewritten
 	begin    int    // where the current row begins in text
 	object   []byte // the current row, if it is a verbatim object
@@ -170,12 +171,14 @@ func (e *Echo) nextPosition() (isNumber bool) {
 func (e *Echo) instance(start, end jsonl.Cursor) {
 	switch {
 	case e == nil:
-	case start.Peek() == '{' && e.verbatim:
+	case start.Peek() == '{' && e.verbatim && !e.shared:
 		e.object = end.Since(start)
 	case start.Peek() == '{' && !isBase64(start):
 		for start.Enter(); start.More(); {
-			e.key(start.Key())
-			e.value(&start)
+			name := start.Key()
+			value := start
+			start.Skip()
+			e.field(name, value, start)
 		}
 	case start.Peek() == '[' && onlyArray(e.model) != nil:
 		e.field(onlyArray(e.model), start, end)

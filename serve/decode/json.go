@@ -17,24 +17,54 @@ func Instances(rows jsonl.Cursor) Source {
 	return func(s *Sink) error { return s.each(rows, (*Sink).row) }
 }
 
+// WithContext returns a source whose rows also get the fields of context, or rows itself if the request has none.
+func WithContext(rows Source, context jsonl.Cursor) Source {
+	return withContext(rows, context, (*Sink).fields)
+}
+
+func withContext(rows Source, context jsonl.Cursor, read func(*Sink, *jsonl.Cursor)) Source {
+	if first := context.Peek(); first == 0 || first == 'n' {
+		return rows
+	}
+	return func(s *Sink) error {
+		if context.Peek() != '{' {
+			return errors.New(`"context" is not an object: give the fields that all rows share, as in {"city": "Oslo"}`)
+		}
+		if s.Echo != nil {
+			s.Echo.shared = true
+		}
+		end := s.End
+		defer func() { s.End = end }()
+		s.End = func() error {
+			read(s, new(context))
+			return end()
+		}
+		return rows(s)
+	}
+}
+
+// fields reads the members of an object.
+func (s *Sink) fields(c *jsonl.Cursor) {
+	for c.Enter(); c.More(); {
+		name := c.Key()
+		start := *c
+		s.field(name, c)
+		s.Echo.field(name, start, *c)
+	}
+}
+
 // Examples reads the examples of TensorFlow Serving's regress method: objects whose values may be wrapped in arrays of
 // one element. Each example also gets the fields of context, if the request has one.
 func Examples(examples, context jsonl.Cursor) Source {
-	return func(s *Sink) error {
-		if first := context.Peek(); first != 0 && first != '{' {
-			return errors.New(`"context" is not an object: give the fields that all examples share, as in {"city": "Oslo"}`)
-		}
+	return withContext(func(s *Sink) error {
 		return s.each(examples, func(s *Sink, c *jsonl.Cursor) {
 			if c.Peek() != '{' {
 				s.Rows.Reject(`it is not an object: give its fields, as in {"age": 31}`)
 				return
 			}
-			if shared := context; shared.Peek() != 0 {
-				s.example(&shared)
-			}
 			s.example(c)
 		})
-	}
+	}, context, (*Sink).example)
 }
 
 func (s *Sink) example(c *jsonl.Cursor) {
