@@ -90,14 +90,17 @@ func (e StartError) Error() string { return e.Err.Error() }
 // Unwrap returns the cause.
 func (e StartError) Unwrap() error { return e.Err }
 
-// Loss returns the mean loss of one batch of good rows, as the model's own code computes it in eval mode. seed seeds the
+// BatchLoss is the mean loss of a batch, with the further numbers that the model reports.
+type BatchLoss = custom.BatchLoss
+
+// Loss returns the loss of one batch of good rows, as the model's own code computes it in eval mode. seed seeds the
 // random numbers that the code may draw. Output must be Named.
-func (s *Scorer) Loss(ctx context.Context, rows *batch.CSR, seed uint64) (float64, error) {
+func (s *Scorer) Loss(ctx context.Context, rows *batch.CSR, seed uint64) (BatchLoss, error) {
 	if s.program == nil {
-		return 0, param.Errorf(param.Invalid, "a %s model has no loss function of its own", s.Stored.Kind)
+		return BatchLoss{}, param.Errorf(param.Invalid, "a %s model has no loss function of its own", s.Stored.Kind)
 	}
 	if err := s.CheckExec(); err != nil {
-		return 0, err
+		return BatchLoss{}, err
 	}
 	return s.program.Loss(ctx, rows, seed)
 }

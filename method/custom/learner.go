@@ -281,6 +281,7 @@ func (l *Learner) Evaluation(ctx context.Context, servers trainer.ServerClient) 
 			return err
 		}
 		into.AddBatch(b.Rows(), result.Loss)
+		into.AddReported(b.Rows(), result.Reported)
 		return observeTargets(into, targets, b, result.Outputs)
 	}, nil
 }
@@ -300,7 +301,7 @@ func (l *Learner) evaluate(ctx context.Context, servers trainer.ServerClient, se
 	request := ready.request(l.module.Encoding, modelprocess.Loss, b.Seed)
 	request.Tables, _ = l.keys.splitTables(rows, ready)
 	err = l.use(ctx, func(p *modelprocess.Process, has *processState) (err error) {
-		result.Loss, err = has.loss(ctx, p, set, l.keys, ready, request)
+		result, err = has.loss(ctx, p, set, l.keys, ready, request)
 		if err != nil || len(l.plan.Job.Model.Targets) == 0 {
 			return err
 		}

@@ -208,20 +208,25 @@ func scatterOutput(dst []float32, rows []int, want *usermodel.Output, got []mode
 	return nil
 }
 
-// Loss returns the mean loss of one batch in evaluation mode, or NaN if it has none. Bad rows are left out, and there must
-// be others.
-func (s *Saved) Loss(ctx context.Context, rows *batch.CSR, seed uint64) (float64, error) {
+// BatchLoss is what the loss of a model gives for a batch.
+type BatchLoss struct {
+	Mean     float64            // NaN if the batch has no loss
+	Reported map[string]float64 // the further numbers, by their names
+}
+
+// Loss computes one batch in evaluation mode. Bad rows are left out, and there must be others.
+func (s *Saved) Loss(ctx context.Context, rows *batch.CSR, seed uint64) (loss BatchLoss, err error) {
 	good := goodRows(rows)
 	if len(good) == 0 {
-		return 0, param.Errorf(param.Invalid, "there are no usable rows")
+		return loss, param.Errorf(param.Invalid, "there are no usable rows")
 	}
 	b, request, err := s.request(rows, good, modelprocess.Loss, seed)
 	if err != nil {
-		return 0, err
+		return loss, err
 	}
-	var loss float64
-	err = s.use(ctx, func(p *modelprocess.Process, has *processState) (err error) {
-		loss, err = has.loss(ctx, p, s.dense, s.keys, b, request)
+	err = s.use(ctx, func(p *modelprocess.Process, has *processState) error {
+		result, err := has.loss(ctx, p, s.dense, s.keys, b, request)
+		loss = BatchLoss{result.Loss, result.Reported}
 		return err
 	})
 	return loss, err

@@ -34,27 +34,26 @@ func (b *modelBatch) isFaulty(loss float64, e *usermodel.Encoding) bool {
 	return hasGaps
 }
 
-// loss evaluates a batch with the tensors of set. It returns NaN if the batch has no loss, and an error for any other
-// loss that is not finite. request has the task Loss.
+// loss evaluates a batch with the tensors of set. Its loss is NaN if the batch has none, and any other loss that is
+// not finite is an error. request has the task Loss.
 func (s *processState) loss(ctx context.Context, p *modelprocess.Process, set *tensorSet, keys *keyMap, b *modelBatch,
-	request *modelprocess.Request) (float64, error) {
-	var result modelprocess.Result
-	err := s.computeWith(ctx, p, set, request, &result)
+	request *modelprocess.Request) (result modelprocess.Result, err error) {
+	err = s.computeWith(ctx, p, set, request, &result)
 	if err != nil || linalg.FiniteScalar(result.Loss) {
-		return result.Loss, err
+		return result, err
 	}
 	if !b.isFaulty(result.Loss, keys.module.Encoding) {
 		training := *request
 		training.Task = modelprocess.Gradients
 		gradients := keys.newResult(request.Tables)
 		if err := s.computeWith(ctx, p, set, &training, gradients); err != nil {
-			return 0, err
+			return result, err
 		}
 		if math.IsNaN(gradients.Loss) && firstNotFinite(keys.module, gradients) == "" {
-			return math.NaN(), nil
+			return result, nil
 		}
 	}
-	return 0, notFinite(keys.module, b, &result)
+	return result, notFinite(keys.module, b, &result)
 }
 
 // newResult returns memory for the gradients of a batch that has the given rows of the tables.

@@ -192,18 +192,20 @@ func (t *batchTask) addWindow(ctx context.Context, sums *batchSums, number int, 
 	// The shuffle ignores run.seed, so that all models with the same run.batch are measured on the same batches.
 	batches := cutBatches(linalg.Shuffle(order), t.batchRows)
 	next := 0
-	return offline.InOrder(ctx, len(batches), func(ctx context.Context, i int) ([2]float64, error) {
+	return offline.InOrder(ctx, len(batches), func(ctx context.Context, i int) ([2]predict.BatchLoss, error) {
 		return t.losses(ctx, w, batches[i], linalg.Mix(uint64(number)<<32|uint64(i)))
-	}, func(losses [2]float64) error {
+	}, func(losses [2]predict.BatchLoss) error {
 		rows := len(batches[next])
 		next++
-		if !math.IsNaN(losses[0]) {
+		if !math.IsNaN(losses[0].Mean) {
 			sums.Batches++
 		}
-		sums.Loss[0].AddBatch(rows, losses[0])
+		for i := range t.models {
+			sums.Loss[i].AddBatch(rows, losses[i].Mean)
+			sums.Loss[i].AddReported(rows, losses[i].Reported)
+		}
 		if len(t.models) > 1 {
-			sums.Loss[1].AddBatch(rows, losses[1])
-			sums.Difference.AddBatch(rows, losses[0]-losses[1])
+			sums.Difference.AddBatch(rows, losses[0].Mean-losses[1].Mean)
 		}
 		return nil
 	})
@@ -220,7 +222,8 @@ func cutBatches(rows []int, size int) [][]int {
 }
 
 // losses returns each model's mean loss on some rows of a window.
-func (t *batchTask) losses(ctx context.Context, w *window, rows []int, seed uint64) (losses [2]float64, err error) {
+func (t *batchTask) losses(ctx context.Context, w *window, rows []int,
+	seed uint64) (losses [2]predict.BatchLoss, err error) {
 	if len(rows) == 1 { // it is the only good row of its window, and layers such as BatchNorm may refuse that
 		rows = []int{rows[0], rows[0]}
 	}

@@ -24,9 +24,11 @@ class Ranker(nn.Module):
 class Tasks(Ranker):
     def loss(self, out, click, price, visits, grade):
         known = ~price.isnan()
-        return (
-            super().loss(out, click)
+        of_clicks = super().loss(out, click)
+        total = (
+            of_clicks
             + torch.mean((out["mean"].squeeze(1)[known] - price[known]) ** 2)
             + functional.poisson_nll_loss(out["log_rate"], visits.float())
             + functional.cross_entropy(out["grades"], grade)
         )
+        return {"loss": total, "of_clicks": of_clicks}

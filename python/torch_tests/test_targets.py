@@ -75,9 +75,11 @@ def test_metrics_equal_those_of_scikit_learn():
     reported = json.loads(Path("out/report.json").read_text())["metrics"]["test"]
     assert_contains(reported, expected_metrics(test, out))
     assert "auc" not in reported
+    assert reported["of_clicks"] == pytest.approx(reported["logit.logloss"])
 
     result = json.loads(command("evaluate", "out", "test.parquet", "--allow-exec", "--by", "shop", "--json").stdout)
     assert_contains(result["metrics"], expected_metrics(test, out))
+    assert result["metrics"]["of_clicks"] == pytest.approx(reported["of_clicks"])
     assert (result["rows"], result["bad_rows"], len(result["segments"])) == (701, 0, 2)
     for segment in result["segments"]:
         rows = test["shop"] == segment["value"]
@@ -95,7 +97,8 @@ def test_a_single_target_stops_training_and_guards_publication():
     test["stored"] = 2 * test["x"]
     test[["click", "stored"]].to_csv("log.csv", index=False)
     result = json.loads(command("evaluate", "out", "log.csv", "--predictions", "stored", "--json").stdout)
-    auc, logloss = metrics.roc_auc_score(test["click"], test["x"]), metrics.log_loss(test["click"], expit(test["stored"]))
+    auc = metrics.roc_auc_score(test["click"], test["x"])
+    logloss = metrics.log_loss(test["click"], expit(test["stored"]))
     assert_contains(result["metrics"], {"auc": auc, "logit.auc": auc, "logloss": logloss})
 
 

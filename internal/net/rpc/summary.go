@@ -32,6 +32,9 @@ func Summary(s *metric.Summary) *parleyv1.Summary {
 	if len(s.Residuals) > 0 {
 		m.Residuals = Pack(s.Residuals)
 	}
+	if len(s.Reported) > 0 {
+		m.Reported = Pack(s.Reported)
+	}
 	if len(s.Targets) > 0 {
 		m.Targets = map[string]*parleyv1.Summary{}
 	}
@@ -82,7 +85,8 @@ func FromSummary(m *parleyv1.Summary) (*metric.Summary, error) {
 	}
 	s.Unpack()
 	return s, cmp.Or(unpackIfAny(m.GetCustom(), &s.Custom), unpackIfAny(m.GetResiduals(), &s.Residuals),
-		unpackIfAny(m.GetGroups(), &s.Groups), unpackIfAny(m.GetRanking(), &s.Ranking))
+		unpackIfAny(m.GetGroups(), &s.Groups), unpackIfAny(m.GetRanking(), &s.Ranking),
+		unpackIfAny(m.GetReported(), &s.Reported))
 }
 
 // unpackIfAny is Unpack for an optional field, which leaves v unchanged if it is empty.

@@ -71,7 +71,8 @@ type Summary struct {
 	Custom Custom `json:"custom,omitzero"`
 
 	// Targets has a summary for each output of Batches that predicts a label.
-	Targets map[string]*Summary `json:"targets,omitempty"`
+	Targets  map[string]*Summary `json:"targets,omitempty"`
+	Reported Reported            `json:"reported,omitempty"`
 
 	// Ranking is that of a model that recommends, which has no other metrics.
 	Ranking *Ranking `json:"ranking,omitempty"`
@@ -352,6 +353,9 @@ func (s *Summary) Merge(o *Summary) error {
 	}
 	s.add(o)
 	s.Groups.Merge(&o.Groups)
+	for name, sum := range o.Reported {
+		s.Reported.add(name, sum)
+	}
 	s.TruePositive += o.TruePositive
 	s.FalsePositive += o.FalsePositive
 	s.TrueNegative += o.TrueNegative
@@ -433,6 +437,9 @@ func (s *Summary) Metrics() map[string]float64 {
 		put("f1", f1, 1)
 	case Batches:
 		put("loss", s.Loss, s.Weight)
+		for name, sum := range s.Reported {
+			put(name, sum.Sum, sum.Weight)
+		}
 		for output, target := range s.Targets {
 			AddOfTarget(m, target.Metrics(), output, len(s.Targets))
 		}

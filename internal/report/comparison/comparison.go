@@ -18,7 +18,6 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
-	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan/choice"
 	"parley/internal/process/panics"
@@ -308,7 +307,7 @@ func Metrics(m *artifact.Metrics) (of []string, rows []Row) {
 		return nil, nil
 	}
 	for _, name := range artifact.MetricNames(metricsOf(m, of[0])) { // als has no metrics of its training rows
-		if _, short := metric.CutTarget(name); !slices.Contains(artifact.MetricOrder, short) {
+		if name == "rows" { // of a sample
 			continue
 		}
 		row := Row{Title: name}

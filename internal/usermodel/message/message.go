@@ -64,11 +64,12 @@ const (
 
 // The name of an array is one of these prefixes and the name that the model uses, or else it is LossName.
 const (
-	InputPrefix  = "input/"
-	TablePrefix  = "table/"
-	TensorPrefix = "tensor/"
-	OutputPrefix = "output/"
-	LossName     = "loss"
+	InputPrefix    = "input/"
+	TablePrefix    = "table/"
+	TensorPrefix   = "tensor/"
+	OutputPrefix   = "output/"
+	ReportedPrefix = "reported/"
+	LossName       = "loss"
 )
 
 // Header is the JSON part of a message.

@@ -3,6 +3,7 @@ package modelprocess
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -44,6 +45,8 @@ type Request struct {
 // Result is what a batch gives.
 type Result struct {
 	Loss float64 // the mean over the rows; it may be NaN
+	// Reported is set by the task Loss. It has the further numbers that the model returns with its loss, or is nil.
+	Reported map[string]float64
 	// Tables and Tensors are destinations that the caller provides for the task Gradients, with the lengths of the
 	// values. They get the gradients of tables and parameters, and the new values of buffers. Entries of frozen tensors
 	// are not used.
@@ -163,6 +166,7 @@ func (p *Process) receiveLoss(arrays []message.Array, task Task, into *Result) e
 	expect(&r, "", message.LossName, nil, loss[:])
 	into.Loss = loss[0]
 	if task == Loss {
+		into.Reported = r.reported()
 		return r.end()
 	}
 	for i, t := range p.module.Tables {
@@ -238,6 +242,29 @@ func expect[T message.Element](r *reply, prefix, name string, shape []int64, int
 		r.err = message.Read(r.from, into)
 	}
 }
+
+// reported reads the further numbers of a loss.
+func (r *reply) reported() (numbers map[string]float64) {
+	for r.err == nil && len(r.arrays) > 0 {
+		name, ok := strings.CutPrefix(r.arrays[0].Name, message.ReportedPrefix)
+		if !ok {
+			break
+		}
+		if !reportedName.MatchString(name) || slices.Contains([]string{"loss", "rows", "bad_rows"}, name) {
+			r.err = modelErrorf("the model's loss returns a number named %.40q: give it another name, of letters, "+
+				"digits and _", name)
+		}
+		var x [1]float32
+		expect(r, message.ReportedPrefix, name, nil, x[:])
+		if numbers == nil {
+			numbers = map[string]float64{}
+		}
+		numbers[name] = float64(x[0])
+	}
+	return numbers
+}
+
+var reportedName = regexp.MustCompile(`^\w{1,64}$`)
 
 func (r *reply) end() error {
 	if r.err == nil && len(r.arrays) > 0 {

@@ -3124,6 +3124,7 @@ type Summary struct {
 	SpreadLosses  float64                `protobuf:"fixed64,50,opt,name=spread_losses,json=spreadLosses,proto3" json:"spread_losses,omitempty"`
 	SpreadSquares float64                `protobuf:"fixed64,51,opt,name=spread_squares,json=spreadSquares,proto3" json:"spread_squares,omitempty"`
 	Targets       map[string]*Summary    `protobuf:"bytes,52,rep,name=targets,proto3" json:"targets,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by output
+	Reported      []byte                 `protobuf:"bytes,60,opt,name=reported,proto3" json:"reported,omitempty"`                                                                         // packed metric.Reported
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3420,6 +3421,13 @@ func (x *Summary) GetSpreadSquares() float64 {
 func (x *Summary) GetTargets() map[string]*Summary {
 	if x != nil {
 		return x.Targets
+	}
+	return nil
+}
+
+func (x *Summary) GetReported() []byte {
+	if x != nil {
+		return x.Reported
 	}
 	return nil
 }
@@ -6592,7 +6600,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12#\n" +
 	"\x04unit\x18\x02 \x01(\v2\x0f.parley.v1.UnitR\x04unit\x12,\n" +
 	"\asummary\x18\x03 \x01(\v2\x12.parley.v1.SummaryR\asummary\x12&\n" +
-	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\"\xa8\n" +
+	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\"\xc4\n" +
 	"\n" +
 	"\aSummary\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
@@ -6634,7 +6642,8 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x0espread_weights\x181 \x01(\x01R\rspreadWeights\x12#\n" +
 	"\rspread_losses\x182 \x01(\x01R\fspreadLosses\x12%\n" +
 	"\x0espread_squares\x183 \x01(\x01R\rspreadSquares\x129\n" +
-	"\atargets\x184 \x03(\v2\x1f.parley.v1.Summary.TargetsEntryR\atargets\x1a<\n" +
+	"\atargets\x184 \x03(\v2\x1f.parley.v1.Summary.TargetsEntryR\atargets\x12\x1a\n" +
+	"\breported\x18< \x01(\fR\breported\x1a<\n" +
 	"\x0eConfusionEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1aN\n" +

@@ -76,6 +76,8 @@ class Model:
             if value is None and key not in layer._non_persistent_buffers_set
         ]
         self.training: bool | None = None
+        # The further numbers that loss has returned for the last batch, if that was in evaluation mode.
+        self.reported: dict[str, Any] = {}
         self.batches = {False: 0, True: 0}  # by the mode
 
     def describe(self) -> Header:
@@ -197,13 +199,29 @@ class Model:
         }
         with self.device.forward_pass(training):
             loss = self.module.loss(self.call_forward(inputs), **self.loss.arguments(columns))
+        self.reported = {}
+        if isinstance(loss, Mapping):
+            if "loss" not in loss:
+                raise UsageError('loss returns a dictionary without "loss": add that key', self.loss.function)
+            if not training:
+                self.reported = {name: value for name, value in loss.items() if name != "loss"}
+            loss = loss["loss"]
         self.check_loss(loss, training)
         return loss
+
+    def reported_arrays(self) -> Arrays:
+        arrays = []
+        for name, value in self.reported.items():
+            if not isinstance(value, (int, float, torch.Tensor)) or torch.as_tensor(value).numel() != 1:
+                fault = f"loss returns {name}, which is not one number: return its mean over the batch, or leave it out"
+                raise UsageError(fault, self.loss.function)
+            arrays.append((f"reported/{name}", plain(torch.as_tensor(value).detach()).reshape(())))
+        return arrays
 
     def loss_and_gradients(self, inputs: dict[str, torch.Tensor], training: bool) -> Arrays:
         rows = {name: table.weight.detach().clone() for name, table in self.tables.items() if training}
         loss = self.loss_of(inputs, training)
-        arrays = [("loss", loss.detach().double().reshape(()).resolve_neg().cpu())]
+        arrays = [("loss", loss.detach().double().reshape(()).resolve_neg().cpu()), *self.reported_arrays()]
         if training:
             loss.backward()
             self.check_state(rows)
