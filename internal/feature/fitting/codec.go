@@ -20,7 +20,7 @@ import (
 
 // A marshaled Fit consists of fitMagic, which ends with the format's version, the plan's fingerprint, the values that
 // Fit.code lists, and the CRC32C of all that.
-const fitMagic = "PFIT\x07"
+const fitMagic = "PFIT\x08"
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 

@@ -51,9 +51,11 @@ const (
 func (c *Column) Infer() Type {
 	kind, names := c.kind(), c.names()
 	r := c.Decide(kind, names)
-	if measure := c.LikelyMeasure(names); r == cell.AsCategory && kind != cell.OfLevels && measure != cell.Undecided {
-		_, unit := measure.CutUnit()
-		return Type{Reading: measure, Marked: c.strayMeasures(unit) > 0}
+	if r == cell.AsCategory && kind != cell.OfLevels {
+		if measure := c.LikelyMeasure(names); measure != cell.Undecided {
+			_, unit := measure.CutUnit()
+			return Type{Reading: measure, Marked: c.strayMeasures(unit) > 0}
+		}
 	}
 	var t Type
 	// A label has no label to tell codes from quantities, and a classifier would not have so many classes.
@@ -100,7 +102,7 @@ func (c *Column) names() CategoryStats {
 	}
 	if !c.IsQuantity {
 		n.RowNumbers = c.countsRows()
-		n.IDName = !c.IsTerm && IsIDName(c.Name)
+		n.IDName = !c.IsTerm && IsIDName(c.Name) || !c.IsLabel && c.hasLongIDs(c.Name)
 		n.CodeName = !c.IsTerm && IsCodeName(c.Name)
 	}
 	n.RatioName = c.Clocks > 0 && IsRatioName(c.Name)
@@ -140,7 +142,7 @@ func (c *Column) isConstant(r cell.Reading) bool {
 	switch {
 	case c.Missing > 0:
 		return false
-	case c.Numbers == 0:
+	case c.Numbers == 0, c.LongIntegers > 0:
 		return r == cell.AsCategory && c.names().Distinct == 1
 	}
 	least, most := c.Bounds()

@@ -101,6 +101,8 @@ func (p *Profile) why(column string, kind, r cell.Reading, names CategoryStats) 
 		return ""
 	case values >= MinValues && HardlyRecur(names.Distinct, values) && !IsText(names, values):
 		return fmt.Sprintf("nearly all values are unique, which does not generalize: exclude it with {ignore: %s}", column)
+	case p.hasLongIDs(column) && p.Numbers == values:
+		return "its integers have so many digits that they are taken for ids: if it is numeric, set " + set(cell.AsNumber)
 	case (kind == cell.AsCategory || kind == cell.OfLevels) && p.Numbers == values:
 		return fmt.Sprintf("its type in the file is string or categorical, although all values are numbers: if it is numeric, set %s", set(cell.AsNumber))
 	case names.IDName && p.Numbers == values && p.Padded == 0:

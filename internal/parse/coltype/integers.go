@@ -1,6 +1,7 @@
 package coltype
 
 import (
+	"hash/crc32"
 	"math"
 	"slices"
 
@@ -17,6 +18,9 @@ type integerCounts struct {
 
 // add counts n cells with the integer x.
 func (c *integerCounts) add(x float64, n int64) {
+	if isLong(x) { // only its digits tell it from its neighbors: see addDigits
+		return
+	}
 	c.distinct.Add(linalg.Mix(math.Float64bits(x+0)), n) // -0 is 0
 	// The tests of the month spare most numbers their formatting.
 	isMonth := func(n int64) bool { return 1 <= n%100 && n%100 <= 12 }
@@ -42,6 +46,22 @@ func (c *integerCounts) merge(d *integerCounts) {
 func (c *integerCounts) code(codec *stats.Codec) {
 	c.distinct.Code(codec)
 	codec.Counts(&c.dates, &c.months)
+}
+
+// isLong reports whether a number is in the range of those 64-bit integers that a float64 may round.
+func isLong(x float64) bool { return 1<<53 <= math.Abs(x) && math.Abs(x) <= 1<<64 }
+
+// addDigits is add for such an integer.
+func (c *integerCounts) addDigits(digits []byte, x float64, n int64) {
+	c.distinct.Add(linalg.Mix(linalg.Mix(math.Float64bits(x))+uint64(crc32.ChecksumIEEE(digits))), n)
+}
+
+// hasLongIDs reports whether a column has 64-bit hashes or serial numbers: nothing is measured to 16 digits, apart from
+// times in nanoseconds. They must fill one end of its range, since the largest integer alone may mark a missing value.
+func (p *Profile) hasLongIDs(column string) bool {
+	isShort := func(v stats.ValueCount) bool { return !isLong(v.Value) }
+	return p.LongIntegers > 0 && !IsTimeName(column) &&
+		(!slices.ContainsFunc(p.Tails[0], isShort) || !slices.ContainsFunc(p.Tails[1], isShort))
 }
 
 // ExaminesIntegers returns Profile.Integers for a column at a position of its table. Very wide tables have their ids

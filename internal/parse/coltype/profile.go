@@ -31,6 +31,7 @@ type Profile struct {
 	ThreeDecimals int64 // those with three decimals, whose point may be a thousands separator
 	Grouped       int64 // numbers such as 1.042 and 5.000, whose only mark may as well separate thousands
 	Unambiguous   int64 // all other numbers with a mark or an exponent
+	LongIntegers  int64 // integers of 64 bits that are written in all their digits, and that a float64 may round
 	Magnitudes    stats.MagnitudeHistogram
 	Tails         stats.Tails
 	integers      integerCounts // empty without Integers
@@ -164,6 +165,12 @@ func (p *Profile) addInteger(x float64, n int64) {
 func (p *Profile) AddNotation(text []byte, x float64, n int64) {
 	if cell.IsPadded(text) {
 		p.Padded += n
+	}
+	if isLong(x) && !bytes.ContainsAny(text, ".eE") {
+		p.LongIntegers += n
+		if p.Integers {
+			p.integers.addDigits(text, x, n)
+		}
 	}
 	if x != math.Trunc(x) {
 		p.Fractions += n
@@ -335,7 +342,7 @@ func (p *Profile) counts() []*int64 {
 	}
 	if p.has(compat.Periods) {
 		all = append(all, &p.Periods, &p.Durations, &p.limits.point, &p.limits.comma, &p.limits.percent,
-			&p.measureLimits)
+			&p.measureLimits, &p.LongIntegers)
 	}
 	return all
 }
@@ -365,7 +372,7 @@ type CategoryStats struct {
 	Markers      int64 // distinct values that may be markers, or MostMarkers + 1 if there are more
 	MarkerRows   int64 // their rows, or 0 in that case
 	RowNumbers   bool  // the column numbers the rows, from 0 or 1
-	IDName       bool  // see IsIDName
+	IDName       bool  // see IsIDName; the values of Profile.hasLongIDs say the same
 	CodeName     bool  // see IsCodeName
 	RatioName    bool  // see IsRatioName
 	DurationName bool  // see IsDurationName
