@@ -147,6 +147,9 @@ func (f *featureFit) nextPass(j *job.Job) (*featureFit, error) {
 	if f.trainScan.LikelyTimes != nil && !f.train.ConfirmsTimes() {
 		return f.withTypes(j, nil)
 	}
+	if f.trainScan.Read != nil && f.train.HasNewCodes() {
+		return f.withTypes(j, f.trainScan.Read)
+	}
 	// read has the inferred type of each column, and fits says that the statistics are valid under these types. If
 	// trainScan.Read is set, this pass was given the types already, so they are final. A survey is a pass that has
 	// only counted terms, to choose stop words, stems and phrases.

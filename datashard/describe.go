@@ -71,6 +71,10 @@ func (sc *Scanner) Findings(ctx context.Context, like *plan.Manifest) (*plan.Man
 		findings.NextPass(m)
 		findings, err = sc.fitAll(ctx, m)
 	}
+	for like == nil && err == nil && findings.HasNewCodes() {
+		findings.NextPass(m)
+		findings, err = sc.fitAll(ctx, m)
+	}
 	// A pass over training text may have been only a survey, which counts terms to choose stop words, stems and
 	// phrases. AfterSurvey then returns the manifest of the next pass, and otherwise nil.
 	for like == nil && err == nil {

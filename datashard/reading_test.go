@@ -159,3 +159,17 @@ func TestThousands(t *testing.T) {
 		t.Errorf("no %s in %s", want, m.Transform)
 	}
 }
+
+func TestCodesOfFormattedNumbers(t *testing.T) {
+	for _, format := range []string{"%d", "%d eur", "%d,0", "%d%%", "%d €"} {
+		var cells []string
+		for i := range 200 {
+			cells = append(cells, fmt.Sprintf(format, []int{10 + i, 300 + i, 600 + i, -999}[i%4]))
+		}
+		source := Source{Path: job.Location(write(t, "a.csv", written(cells...))), Spec: fitting.Spec{Rules: feature.Rules}}
+		m := manifestOf(t, openAs(t, source, Options{}))
+		if m.Findings == nil || !cmp.Equal(m.Findings.MissingCodes["x"], []float64{-999}) || len(m.Warnings) > 0 {
+			t.Errorf("%s: the findings are %v, and the warnings %v", cells[3], m.Findings, m.Warnings)
+		}
+	}
+}

@@ -356,7 +356,14 @@ func (f *Collector) Readings() (read map[string]string, fits bool) {
 // differ only in case, and the other findings.
 func (f *Collector) NextPass(m *plan.Manifest) {
 	m.Marked, m.CaseVariants = f.total().NextPass()
-	m.Findings = f.total().Findings()
+	m.Findings, _ = f.total().NextFindings()
+}
+
+// HasNewCodes reports whether the pass has found codes such as -999 eur, and so must be repeated with NextPass even if
+// it was given the types.
+func (f *Collector) HasNewCodes() bool {
+	_, found := f.total().NextFindings()
+	return found
 }
 
 // ConfirmsTimes reports whether Manifest.LikelyTimes were right. If not, the pass must be repeated without them.

@@ -2,6 +2,7 @@ package fitting
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"parley/internal/feature"
@@ -9,13 +10,15 @@ import (
 	"parley/internal/numeric/stats"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
+	"parley/internal/plan"
 	"parley/internal/rows/table"
 )
 
 // This file is about numbers that stand for a missing value, such as -999 among positive ones. The first pass finds them.
 // In a feature, the usual ones are missing values from the second pass on. The missing indicator then has their effect,
 // so little is lost if they were real numbers. In a label they are refused, and all others get a warning. The entry
-// number in data.read says that a column has no codes.
+// number in data.read says that a column has no codes. Numbers such as -999 eur are only parsed once their notation is
+// known, so their codes take one more pass.
 
 // missingCodes returns the codes of each column in which they count as missing values.
 func (f *Fit) missingCodes() (codes map[string][]float64) {
@@ -25,6 +28,19 @@ func (f *Fit) missingCodes() (codes map[string][]float64) {
 		}
 	}
 	return codes
+}
+
+// NextFindings returns the Findings for a pass that follows f. hasNewCodes says that they have the codes of some
+// formatted numbers, which f has counted as numbers. That happens at most once for each column.
+func (f *Fit) NextFindings() (next *plan.Findings, hasNewCodes bool) {
+	next = new(*f.Findings())
+	next.MissingCodes = maps.Clone(next.MissingCodes)
+	for name, codes := range f.AllRows().missingCodes() {
+		if next.MissingCodes[name] == nil && f.reading(name).HasFormat() {
+			next.MissingCodes, hasNewCodes = with(next.MissingCodes, name, codes), true
+		}
+	}
+	return next, hasNewCodes
 }
 
 // mayHaveCodes reports whether a column has numbers, and the job has not confirmed all of them.
@@ -41,16 +57,19 @@ func (f *Fit) mayHaveCodes(column int) bool {
 	return r == cell.Undecided || r.IsNumber()
 }
 
-// imputes reports whether a column is a feature of plain numbers, in which a code does more harm than a missing value.
+// imputes reports whether a column is a numeric feature, in which a code does more harm than a missing value.
 // Trees split it off. The features of a warm start have learned it as a number.
 func (f *Fit) imputes(column int) bool {
 	p, name := f.plan, f.plan.names[column]
 	r, spec := &p.config, &p.spec
+	reading := f.reading(name)
 	refuses := func(x feature.Feature) bool { return x.Column == name && x.Refuse }
 	switch {
 	case r.Rules.IsFrozen() || spec.Trees || spec.Module != nil || spec.Decomposition.isNonnegative():
 		return false
-	case p.isElement(name) || f.reading(name).HasFormat() || slices.Contains(r.Reserved(), name):
+	case p.isElement(name) || reading == cell.Duration || slices.Contains(r.Reserved(), name):
+		return false
+	case reading.HasFormat() && reading != f.binding.Readings[column]: // this pass has missed most of its numbers
 		return false
 	}
 	return p.auto.Has(name) || spec.Earlier == "" && r.IsNumeric(name) && !slices.ContainsFunc(r.Features, refuses)
