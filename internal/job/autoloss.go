@@ -18,9 +18,7 @@ func (d *decoder) defaultAutoLoss(j *Job) {
 	if d.namesLoss(j) {
 		return
 	}
-	has := func(loss string) bool {
-		return d.given("run.stop.metric") && j.Run.Stop != nil && slices.Contains(objective.Of(loss).Metrics, j.Run.Stop.Metric)
-	}
+	has := func(loss string) bool { return d.given("run.stop.metric") && j.StopsByMetricOf(loss) }
 	switch {
 	case has("mse"):
 		m.Loss = "mse"
@@ -31,6 +29,11 @@ func (d *decoder) defaultAutoLoss(j *Job) {
 	default:
 		j.AutoLoss = AnyLoss
 	}
+}
+
+// StopsByMetricOf reports whether the job has run.stop, with one of the metrics of a loss.
+func (j *Job) StopsByMetricOf(loss string) bool {
+	return j.Run.Stop != nil && slices.Contains(objective.Of(loss).Metrics, j.Run.Stop.Metric)
 }
 
 // SetAutoLoss settles the loss of a job that has left it open, and with it the default metric

@@ -52,17 +52,23 @@ type AutoLossOptions struct {
 	// Squared says that the job has a learning rate, a penalty or a stopping rule, for which releases up to 0.7.0 gave
 	// all numeric labels the squared loss. Of new jobs only streams have it, since they may continue such a one.
 	Squared bool `json:"squared,omitempty"`
+	// Numbers says that run.stop.metric is given, and needs predictions on the scale of the labels.
+	Numbers bool `json:"numbers,omitempty"`
 	// Rate says that optimizer.rate is the default.
 	Rate bool `json:"rate,omitempty"`
 }
 
-// applyDefaults marks the loss to be inferred from the labels, unless the job sets it or a stopping metric. It marks
-// the training settings that the job leaves unset to be chosen from the data.
+// applyDefaults marks the loss to be inferred from the labels, unless the job sets it. It marks the training settings
+// that the job leaves unset to be chosen from the data.
 func (*FMOptions) applyDefaults(d *decoder, j *Job) {
 	m, regularized := &j.Model, d.givenAny(regularizationKeys...)
 	named, tuned := d.given("optimizer.kind"), regularized || d.tunesOptimizer()
-	if !d.namesLoss(j) && (!d.given("run.stop.metric") || m.Init != "") {
+	if !d.namesLoss(j) {
 		m.OpenLoss = &AutoLossOptions{Squared: j.IsStream() && (tuned || named), Rate: !d.given("optimizer.rate")}
+		m.OpenLoss.Numbers = d.given("run.stop.metric") && j.StopsByMetricOf("squared")
+		if d.given("run.stop.metric") && j.StopsByMetricOf("logistic") {
+			m.Loss = "logistic" // the metric is checked against this placeholder
+		}
 	}
 	if m.VariancePower() > 1 && j.Optimizer.Kind == "sgd" && !d.given("optimizer.rate") {
 		j.Optimizer.Rate /= 10 // the gradient grows exponentially with the margin, so one step too far diverges

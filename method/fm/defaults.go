@@ -69,9 +69,12 @@ func factorLoss(j *job.Job, train *plan.Manifest) (loss, why string) {
 	n := len(train.Labels)
 	classes := areStrings(train.Labels) || namesClasses(j)
 	switch {
+	case classes && j.Model.OpenLoss.Numbers: // a classifier would not have the metric
+		return "squared", ""
 	// Gibbs sampling has no softmax, so it gets the logistic loss, and the check of the labels later rejects more than
-	// two classes.
-	case classes && (n <= 2 && !train.MoreLabels || j.Optimizer.Samples()):
+	// two classes. The same holds for a metric such as auc.
+	case classes && (n <= 2 && !train.MoreLabels || j.Optimizer.Samples()),
+		j.StopsByMetricOf("logistic") && !j.StopsByMetricOf("softmax"):
 		return "logistic", "the labels are two classes"
 	case classes:
 		return "softmax", fmt.Sprintf("the labels are %d classes", n)
@@ -89,9 +92,10 @@ func factorLoss(j *job.Job, train *plan.Manifest) (loss, why string) {
 		"set model.loss to softmax if they are classes", n)
 }
 
-// namesClasses reports whether the job has a key that only classifiers have.
+// namesClasses reports whether the job has a key or a metric that only classifiers have.
 func namesClasses(j *job.Job) bool {
-	return j.Model.ClassWeight != "" || j.Model.Threshold != nil || j.Data.NegativeRate != 0
+	return j.Model.ClassWeight != "" || j.Model.Threshold != nil || j.Data.NegativeRate != 0 ||
+		j.StopsByMetricOf("logistic")
 }
 
 func areStrings(labels []plan.Label) bool { return len(labels) > 0 && labels[0].Name != "" }
