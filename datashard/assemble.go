@@ -91,11 +91,13 @@ func (sc *Scanner) completeManifest(ctx context.Context, m *plan.Manifest) (*Sca
 	// them.
 	m.Classes = sc.decoder.Classes
 	m.Warnings = append(m.Warnings, sc.schema.warnings()...)
-	if err := sc.decoder.CheckKeys(sc.source.Labels.String()); err != nil {
-		return nil, err
+	use, labels := sc.decoder.MapUse(), sc.source.Labels.String()
+	if p := sc.listing.policy; !p.Test && p.Fitted == nil {
+		if err := p.Spec.CheckMap(labels, use); err != nil {
+			return nil, err
+		}
 	}
-	// UnmatchedKeys are the keys of data.label.map that no row has.
-	m.Warnings = append(m.Warnings, datastats.UnmatchedKeys(sc.source.Labels.String(), sc.decoder.UnmatchedKeys())...)
+	m.Warnings = append(m.Warnings, datastats.UnmatchedKeys(labels, use.Unmatched)...)
 	// These record which data was read: the version of a Delta or Iceberg table, the range of key=value directories,
 	// and an identifier of the files that were chosen among those.
 	m.Table = sc.listing.lake.PlanVersion()

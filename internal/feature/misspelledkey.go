@@ -1,6 +1,7 @@
 package feature
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -9,27 +10,58 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/parse/coltype"
 	"parley/internal/rows/table"
 )
 
-// With "*" in data.label.map, the rows of a class whose key is misspelled get the label of all others. A key that
-// matches no row does not show that, since a small batch may lack a rare class. A label that is nearly that key does.
+// With "*" in data.label.map, the rows of a class whose key is misspelled get the label of all others. So a key that
+// matches no row is refused, unless "*" has only one class, or the rows are a part of the data and may lack a rare one.
+// It is always refused if a label is nearly that key.
 
-// CheckMapKeys returns an Invalid error if a key that no row matches is nearly one of the labels in the data at path.
-// unmatched are these keys, and labels are some of those that "*" matches.
-func CheckMapKeys(path string, m map[string]float64, unmatched, labels []string) error {
-	for _, key := range unmatched {
-		i := slices.IndexFunc(labels, func(label string) bool { return misspells(m, key, label) })
+// MapUse says how the labels of a dataset match data.label.map.
+type MapUse struct {
+	Map       map[string]float64
+	Unmatched []string // the keys that no row has, without "*"
+	Others    []string // some of the labels that "*" matches
+}
+
+// UseOfMap returns the use of a map by some distinct labels. keyOf returns the key that matches one, or "*".
+func UseOfMap(m map[string]float64, labels []string, keyOf func(label string) string) MapUse {
+	u, matched := MapUse{Map: m}, map[string]bool{"*": true}
+	for _, label := range slices.Sorted(slices.Values(labels)) {
+		key := keyOf(label)
+		matched[key] = true
+		if key == "*" {
+			u.Others = append(u.Others, label)
+		}
+	}
+	u.Unmatched = slices.DeleteFunc(slices.Sorted(maps.Keys(m)), func(key string) bool { return matched[key] })
+	return u
+}
+
+// Check returns an Invalid error if "*" may have taken the rows of a key in the data at path. isPart says that the
+// model learns from other rows too.
+func (u MapUse) Check(path string, isPart bool) error {
+	rest, hasRest := u.Map["*"]
+	isSecond := func(label string) bool { return coltype.Fold(label) != coltype.Fold(u.Others[0]) }
+	for _, key := range u.Unmatched {
+		i := slices.IndexFunc(u.Others, func(label string) bool { return misspells(u.Map, key, label) })
 		if i >= 0 {
 			return param.Errorf(param.Invalid, `%s: no row has the label %s of data.label.map, but some have %s, `+
 				`which "*" maps to %v: correct the key, or if these are two classes, add that one to the map`,
-				path, table.Quote(key), table.Quote(labels[i]), m["*"])
+				path, table.Quote(key), table.Quote(u.Others[i]), rest)
+		}
+		second := slices.IndexFunc(u.Others, isSecond)
+		if hasRest && u.Map[key] != rest && second >= 0 && !isPart {
+			return param.Errorf(param.Invalid, `%s: no row has the label %s of data.label.map, and "*" maps labels `+
+				`such as %s and %s to %v: correct the key, remove it, or list the other labels in place of "*"`,
+				path, table.Quote(key), table.Quote(u.Others[0]), table.Quote(u.Others[second]), rest)
 		}
 	}
 	return nil
 }
 
-// ResemblesKey reports whether CheckMapKeys may need a label that "*" matches. It skips the keys that are seen.
+// ResemblesKey reports whether a label that "*" matches is nearly a key. It skips the keys that are seen.
 func ResemblesKey(m map[string]float64, seen map[string]bool, label []byte) bool {
 	for key := range m {
 		if key != "*" && !seen[key] && misspells(m, key, string(label)) {

@@ -16,14 +16,14 @@ func TestMisspelledKeys(t *testing.T) {
 		for _, pair := range pairs {
 			key, label, _ := strings.Cut(pair, "|")
 			m := map[string]float64{key: 1, "*": 0}
-			err := CheckMapKeys("a.csv", m, []string{key}, []string{"other", label})
+			err := MapUse{m, []string{key}, []string{"other", label}}.Check("a.csv", true)
 			if (err != nil) != want || ResemblesKey(m, nil, []byte(label)) != want {
 				t.Errorf("the key %q beside the label %q: %v", key, label, err)
 			}
 		}
 	}
 	harmless := map[string]float64{"fruad": 0, "*": 0}
-	if err := CheckMapKeys("a.csv", harmless, []string{"fruad"}, []string{"fraud"}); err != nil {
+	if err := (MapUse{harmless, []string{"fruad"}, []string{"fraud", "ok"}}).Check("a.csv", false); err != nil {
 		t.Errorf("the class gets the right label anyway: %v", err)
 	}
 }

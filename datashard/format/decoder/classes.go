@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strconv"
 
@@ -23,9 +22,7 @@ func (d *Decoder) numberLabel(ctx context.Context) (func(dst, label []byte) ([]b
 	if rule := d.Policy.Spec.Label; rule != nil {
 		return func(dst, label []byte) ([]byte, string) {
 			value, ok := rule.Map[string(label)]
-			if ok || feature.ResemblesKey(rule.Map, nil, label) {
-				d.matched.Store(string(label), true)
-			}
+			d.mapped.Store(string(label), true)
 			if !ok {
 				value, ok = rule.Map["*"]
 			}
@@ -69,31 +66,20 @@ func (d *Decoder) numberLabel(ctx context.Context) (func(dst, label []byte) ([]b
 	}, nil
 }
 
-// UnmatchedKeys returns the keys of data.label.map that no line of the file of labels has.
-func (d *Decoder) UnmatchedKeys() []string {
+// MapUse returns how the lines of the file of labels match data.label.map.
+func (d *Decoder) MapUse() feature.MapUse {
 	rule := d.Policy.Spec.Label
 	if rule == nil || d.Labels == "" {
-		return nil
+		return feature.MapUse{}
 	}
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(rule.Map)), func(key string) bool {
-		_, matched := d.matched.Load(key)
-		return matched || key == "*"
-	})
-}
-
-// CheckKeys returns the error of feature.CheckMapKeys about the file of labels of training data, named path.
-func (d *Decoder) CheckKeys(path string) error {
-	unmatched := d.UnmatchedKeys()
-	if p := d.Policy; len(unmatched) == 0 || p.Test || p.Fitted != nil || p.Spec.Rules.IsFrozen() && p.Spec.Rules != 0 {
-		return nil
+	var labels []string
+	for label := range d.mapped.Range {
+		labels = append(labels, label.(string))
 	}
-	keys := d.Policy.Spec.Label.Map
-	var others []string
-	for label := range d.matched.Range {
-		if _, isKey := keys[label.(string)]; !isKey {
-			others = append(others, label.(string))
+	return feature.UseOfMap(rule.Map, labels, func(label string) string {
+		if _, isKey := rule.Map[label]; isKey {
+			return label
 		}
-	}
-	slices.Sort(others)
-	return feature.CheckMapKeys(path, keys, unmatched, others)
+		return "*"
+	})
 }

@@ -73,7 +73,7 @@ type Decoder struct {
 	// These fields describe the separate label file, if there is one.
 	number  func(dst, label []byte) ([]byte, string) // see numberLabel
 	Classes []string                                 // nil if the labels are numeric
-	matched sync.Map                                 // the keys of data.label.map that occur in the label file
+	mapped  sync.Map                                 // the labels of the label file, if there is a data.label.map
 }
 
 // New returns a decoder of a dataset. It reads only the separate label file, if that defines classes.

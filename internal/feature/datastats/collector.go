@@ -394,7 +394,7 @@ func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 	if err := f.quality(m, &summary); err != nil {
 		return nil, err
 	}
-	if err := f.total().AllRows().Labels().CheckKeys(datasetName(m.Files)); err != nil {
+	if err := f.spec.CheckMap(datasetName(m.Files), f.total().AllRows().Labels().MapUse()); err != nil {
 		return nil, err
 	}
 	if err := f.checkVocabulary(m, summary.LargestColumn+1); err != nil {
@@ -505,7 +505,7 @@ func (f *Collector) complete(m *plan.Manifest, s *fitting.Summary) {
 	m.Nonzeros = s.Nonzeros
 	m.MoreLabels = s.MoreLabels
 	m.Labels = manifestLabels(s.Labels)
-	m.Warnings = slices.Concat(m.Warnings, UnmatchedKeys(m.Files[0].Path, f.total().AllRows().Labels().UnmatchedKeys()))
+	m.Warnings = slices.Concat(m.Warnings, UnmatchedKeys(m.Files[0].Path, f.total().AllRows().Labels().MapUse().Unmatched))
 	m.NameLabels()
 	m.Least, m.LikelyTimes = nil, nil
 	if l := s.Least; l != nil {

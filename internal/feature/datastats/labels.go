@@ -25,6 +25,7 @@ func SpecFor(j *job.Job) fitting.Spec {
 	s.Trees = j.Model.About().OrderOnly
 	s.FitsTrainingRows = !j.Run.FitsHeldOutRows()
 	s.Decomposition = fitting.DecompositionOf(j)
+	s.IsSample = j.Candidate
 	s.Binary = j.NeedsTwoClasses()
 	if s.Module = moduleOf(j); s.Module != nil {
 		s.Target = fitting.NoTarget

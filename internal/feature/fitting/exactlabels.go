@@ -4,6 +4,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 
 	"parley/internal/feature"
 	"parley/internal/feature/profile"
@@ -36,7 +37,16 @@ type exactLabelStats struct {
 	codes       labelStats      // labels of at least leastCode, counted as strings
 	least, most float64         // of the rows that have a weight
 	fractions   bool            // some label is not an integer
-	matched     map[string]bool // the labels that match a key of data.label.map other than *
+	matched     map[string]bool // the labels that match a key of data.label.map other than *, or nearly do
+	others      []string        // the first labels that * matches, in alphabetical order
+}
+
+// addOther adds a label to the others.
+func (e *exactLabelStats) addOther(label string) {
+	const most = 8 // with room for the spellings of one class
+	if at, found := slices.BinarySearch(e.others, label); !found && at < most {
+		e.others = slices.Insert(e.others[:min(len(e.others), most-1)], at, strings.Clone(label))
+	}
 }
 
 func newExactLabelStats() exactLabelStats {
@@ -68,6 +78,9 @@ func (l *LabelFit) countExact(in *profile.Counter, first BatchOrigin, row int) {
 			if key != "*" || feature.ResemblesKey(b.Label.Map, l.exact.matched, text) {
 				l.exact.matched[string(text)] = true
 			}
+			if key == "*" {
+				l.exact.addOther(string(text))
+			}
 		}
 	}
 	x, cell := b.ExactLabel(&in.Parser, row)
@@ -80,6 +93,9 @@ func (e *exactLabelStats) merge(d *exactLabelStats) {
 	e.most = max(e.most, d.most)
 	e.fractions = e.fractions || d.fractions
 	maps.Copy(e.matched, d.matched)
+	for _, label := range d.others {
+		e.addOther(label)
+	}
 }
 
 func (e *exactLabelStats) code(c *stats.Codec) {
@@ -90,6 +106,7 @@ func (e *exactLabelStats) code(c *stats.Codec) {
 		e.least, e.most = c.Float(e.least+0), c.Float(e.most+0) // -0 is 0
 	}
 	stats.CodeMap(c, e.matched, c.Text, func(bool) bool { return true })
+	stats.CodeList(c, &e.others, func(label *string) { *label = c.Text(*label) })
 }
 
 // Codes returns the distinct labels in numeric order, as classes named by their numbers. more reports too many.
@@ -114,30 +131,22 @@ func (l *LabelFit) Codes() (labels []Label, more bool) {
 	return labels, false
 }
 
-// UnmatchedKeys returns the keys of data.label.map that no row has, without *.
-func (l *LabelFit) UnmatchedKeys() []string {
+// MapUse returns how the labels match data.label.map.
+func (l *LabelFit) MapUse() feature.MapUse {
 	rule := l.plan.config.Label
 	if rule == nil || l.plan.spec.Target == NoTarget {
-		return nil
+		return feature.MapUse{}
 	}
-	matched := map[string]bool{"*": true}
-	for text := range l.exact.matched {
-		key, _ := feature.MapKey(rule.Map, l.binding.LabelKeys, []byte(text))
-		matched[key] = true
-	}
-	return slices.DeleteFunc(sortedKeys(rule.Map), func(key string) bool { return matched[key] })
+	return feature.UseOfMap(rule.Map, append(sortedKeys(l.exact.matched), l.exact.others...), func(label string) string {
+		key, _ := feature.MapKey(rule.Map, l.binding.LabelKeys, []byte(label))
+		return key
+	})
 }
 
-// CheckKeys returns the error of feature.CheckMapKeys about the dataset at a path.
-func (l *LabelFit) CheckKeys(path string) error {
-	unmatched := l.UnmatchedKeys()
-	if len(unmatched) == 0 || l.plan.spec.Rules.IsFrozen() {
+// CheckMap returns the error of MapUse.Check about the training data at a path.
+func (s *Spec) CheckMap(path string, use feature.MapUse) error {
+	if s.Rules.IsFrozen() {
 		return nil
 	}
-	keys := l.plan.config.Label.Map
-	others := slices.DeleteFunc(sortedKeys(l.exact.matched), func(text string) bool {
-		key, _ := feature.MapKey(keys, l.binding.LabelKeys, []byte(text))
-		return key != "*"
-	})
-	return feature.CheckMapKeys(path, keys, unmatched, others)
+	return use.Check(path, s.IsSample || s.Stream || s.Earlier != "")
 }

@@ -91,6 +91,8 @@ type Spec struct {
 	// FitsTrainingRows says that those rows have no part in the statistics of the features. It is false for data that
 	// is only checked or converted, and for the interrupted jobs of releases up to 0.3.0.
 	FitsTrainingRows bool `json:",omitempty"`
+	// IsSample says that the rows are a sample of the data, for a trial.
+	IsSample bool `json:",omitempty"`
 	// Rows is the number of rows of the dataset, once that is known.
 	Rows int64 `json:",omitempty"`
 	// Split is nil if random rows are held out. Test data need not have its column.
