@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"parley/internal/parse/cell"
+	"parley/internal/parse/decimal"
 	"parley/internal/rows/table"
 	"parley/internal/text"
 )
@@ -86,7 +87,8 @@ func commonPattern(values []string) (example string) {
 	const fewPatterns, mostNumbers, mostOtherWords, longestValue = 4, 7, 2, 48
 	counts, examples := map[string]int{}, map[string]string{}
 	for _, value := range values {
-		if len(value) > longestValue || fileName.MatchString(value) {
+		x, isNumber := decimal.Float64([]byte(value))
+		if len(value) > longestValue || fileName.MatchString(value) || isNumber && isLong(x) {
 			continue
 		}
 		pattern := patternOf(value)
