@@ -29,7 +29,6 @@ type draftedJob struct {
 	text    []byte // of its job file
 	sampled bool   // the draft has not seen all rows
 
-	seen     survey.SampledColumns // nil unless the features were drafted from a sample
 	warnings []param.Warning
 }
 
@@ -87,7 +86,7 @@ func (r *run) draftJob(ctx context.Context, given *job.Job, overrides []string, 
 	if err != nil {
 		return nil, err
 	}
-	j.sampled, j.seen = s.IsSample(), j.draft.SampledColumns()
+	j.sampled = s.IsSample()
 	j.warnings = append(j.draft.Warnings(), j.warnings...)
 	for _, note := range j.draft.Notes {
 		r.Observer.Note(note)

@@ -7,14 +7,12 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
 	"parley/datashard"
 	"parley/datashard/excerpt"
 	"parley/internal/job"
-	"parley/internal/param"
 	"parley/internal/process/panics"
 	"parley/node/access"
 	"parley/node/client"
@@ -159,8 +157,8 @@ func TestDraftFromASample(t *testing.T) {
 	}))
 	ofLines := ofData("logistic").into("lines")
 	ofLines.Path = "rows.jsonl"
-	isUnsampled := func(w param.Warning) bool { return w.Code == "unsampled_columns" }
-	f.equal("the warning", slices.ContainsFunc(f.train(ofLines).Report.Warnings, isUnsampled), true)
+	f.train(ofLines)
+	f.equal("so is such a field", strings.Contains(read("lines/job.yaml"), "numeric: seldom"), true)
 	writeWith("cat,0.5,")
 	f.train(ofData("logistic"))
 	status := &parleyv1.JobStatus{Phase: "failed", Cause: "bad", Spec: []byte(read("runs/rows/job.json"))}

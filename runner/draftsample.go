@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"parley/internal/artifact"
-	"parley/internal/feature/datastats"
 	"parley/internal/job"
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
@@ -40,18 +39,17 @@ func CauseOf(s *parleyv1.JobStatus) string {
 
 // addWarnings adds the warnings of a draft to the report of its job, which keeps one for each of their codes.
 // d may be nil.
-func (d *draftedJob) addWarnings(j *job.Job, outcome *parleyv1.Outcome) {
+func (d *draftedJob) addWarnings(outcome *parleyv1.Outcome) {
 	var report artifact.Report
-	isSilent := d == nil || d.seen == nil && d.warnings == nil
+	isSilent := d == nil || d.warnings == nil
 	if isSilent || json.Unmarshal(outcome.GetReport(), &report) != nil { // saving reports a damaged one
 		return
 	}
-	unsampled := d.seen.Warnings(j, datastats.DecisionsOf(report.Decisions))
 	// The job has measured related rows on another sample, and its scores would differ from those of the draft's notes.
 	report.Warnings = slices.DeleteFunc(report.Warnings, func(w param.Warning) bool {
 		return slices.ContainsFunc(d.warnings, func(own param.Warning) bool { return own.Code == w.Code })
 	})
-	report.Warnings = withNewWarnings(report.Warnings, slices.Concat(unsampled, d.warnings))
+	report.Warnings = withNewWarnings(report.Warnings, d.warnings)
 	if text, err := json.Marshal(&report); err == nil {
 		outcome.Report = text
 	}

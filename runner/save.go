@@ -21,7 +21,7 @@ import (
 // save writes the model and the report of a job that is done to its output.
 func (s *submission) save(id string, outcome *parleyv1.Outcome, log *client.EventWriter) (*artifact.Report, error) {
 	foldsErr := s.folds.save(outcome, s.output.Dir) // the model is saved even if this fails
-	s.drafted.addWarnings(log.Job, outcome)
+	s.drafted.addWarnings(outcome)
 	withdraw := s.offerCheckpoints(log.Job, id)
 	defer withdraw()
 	report, err := s.cluster.Save(s.output, id, outcome, log, s.replaces)

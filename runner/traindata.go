@@ -99,7 +99,7 @@ func (r *run) draftAndTrain(ctx context.Context, file string, given *job.Job, ov
 		r.Once += ".all-rows"
 	}
 	if j.sampled && r.Detach {
-		r.warnf("a detached job is not drafted again. If it rejects rows or ignores columns that the sample lacked, " +
+		r.warnf("a detached job is not drafted again. If it rejects rows that the sample lacked, " +
 			"as parley job events shows, repeat the command with --all-rows")
 	}
 	result, err := r.trainDraft(ctx, file, j)

@@ -11,11 +11,9 @@ import (
 
 	"github.com/google/renameio/v2"
 
-	"parley/internal/feature/datastats"
 	"parley/internal/job"
 	"parley/node/access"
 	"parley/node/exit"
-	"parley/runner/survey"
 	"parley/runner/tune"
 )
 
@@ -42,7 +40,6 @@ type tuning struct {
 	*run
 	config tune.Config
 	out    string
-	seen   survey.SampledColumns // as in draftedJob
 }
 
 // Tune searches for the best settings of a job, and writes the job with them to a file. request.Path may also be the
@@ -110,15 +107,7 @@ func (r *tuning) search(ctx context.Context, t *tune.Tuner, onTrial func(*tune.T
 		if later != nil {
 			pool.expect(later)
 		}
-		return pool.train(ctx, fits, func(i int) error {
-			if f := fits[i]; f.Err == nil {
-				for _, w := range r.seen.Warnings(f.Job, datastats.DecisionsOf(f.Report.Decisions)) {
-					r.Observer.Warn(w.Message)
-				}
-				r.seen = nil // once is enough
-			}
-			return done(i)
-		})
+		return pool.train(ctx, fits, done)
 	}
 	return t.Run(ctx, train, func(trial *tune.Trial) { onTrial(t, trial) })
 }

@@ -61,7 +61,6 @@ func (r *tuning) draftFor(ctx context.Context, path string, overrides []string) 
 	if err != nil {
 		return err
 	}
-	r.seen = j.seen
 	// The overrides are now part of the draft, with their paths made relative to it, so they are removed from the
 	// arguments. The model.* overrides stay, so that the search does not tune those keys.
 	r.config.Args = slices.DeleteFunc(r.config.Args, func(arg string) bool {

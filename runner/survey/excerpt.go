@@ -6,14 +6,10 @@ import (
 	"context"
 	"math"
 	"slices"
-	"strings"
 
 	"parley/datashard"
 	"parley/datashard/excerpt"
 	"parley/internal/job"
-	"parley/internal/param"
-	"parley/internal/parse/cell"
-	"parley/internal/parse/coltype"
 )
 
 // DraftLimit is the size of a dataset beyond which a draft reads only an excerpt (docs/adr/0054-model-selection.md).
@@ -58,17 +54,31 @@ func (p Profiler) profileExcerpt(ctx context.Context, source datashard.Source,
 	if err := p.setLabel(ctx, s, options); err != nil {
 		return nil, err
 	}
-	if s.mayHideClass(p.Given) && !p.confirmsTwoClasses(ctx, s, options) || p.lacksValues(ctx, s, options) {
+	if s.mayHideClass(p.Given) && !p.confirmsTwoClasses(ctx, s, options) {
 		return nil, context.Cause(ctx)
 	}
-	s.seen = SampledColumns{}
-	for name := range d.Schema().Kinds() { // these include the columns that no job can read
-		s.seen[name] = true
-	}
-	for _, c := range s.Columns {
-		s.seen[c.Name] = true
+	choosesFeatures := p.Limit != testLimit && p.observe == nil
+	if choosesFeatures && (p.lacksFields(ctx, s, options) || p.lacksValues(ctx, s, options)) {
+		return nil, context.Cause(ctx)
 	}
 	return s, nil
+}
+
+// lacksFields reports whether jsonl has fields that its excerpt lacks. Any line may bring one, so it looks at all. After
+// an error it returns true, and leaves the message to the profile of all rows.
+func (p Profiler) lacksFields(ctx context.Context, s *Survey, options datashard.Options) bool {
+	if s.Format != "jsonl" {
+		return false
+	}
+	p.Progress("looking for rare fields", 0)
+	all, err := p.openAll(ctx, s.source, options)
+	if err != nil {
+		return true
+	}
+	defer all.Close() // read only
+	return slices.ContainsFunc(all.Schema().Columns(), func(name string) bool {
+		return s.column(name) == nil && s.source.GivenRead[name] != "ignore"
+	})
 }
 
 // lacksValues reports whether an excerpt has missed the values of a column that it would leave out: an empty one, or a
@@ -83,7 +93,7 @@ func (p Profiler) lacksValues(ctx context.Context, s *Survey, options datashard.
 			source.Select = append(source.Select, c.Name)
 		}
 	}
-	if source.Select == nil || p.Limit == testLimit || p.observe != nil { // those two choose no features
+	if source.Select == nil {
 		return false
 	}
 	progress := func(_ string, share float64) { p.Progress("looking for rare values", share) }
@@ -113,37 +123,6 @@ func (p Profiler) confirmsTwoClasses(ctx context.Context, s *Survey, options dat
 	progress := func(_ string, share float64) { p.Progress("looking for rare classes", share) }
 	all, err := Profiler{Label: s.Label.Column, Progress: progress}.Profile(ctx, source, options)
 	return err == nil && all.Label.Values.Distinct == 2
-}
-
-// SampledColumns is the set of columns of which an excerpt has shown enough to decide whether they are features.
-type SampledColumns map[string]bool
-
-// SampledColumns returns nil unless the draft has chosen its features from an excerpt.
-func (d *Draft) SampledColumns() SampledColumns {
-	if !d.draft.supervised() || d.draft.given.Data.Features != nil {
-		return nil
-	}
-	return d.draft.survey.seen
-}
-
-// Warnings names the columns that the drafted job j has found in all rows, and has ignored only because the excerpt
-// lacked them, as it may a rare field of jsonl. decisions are those of its report.
-func (seen SampledColumns) Warnings(j *job.Job, decisions []coltype.Decision) []param.Warning {
-	var names []string
-	for _, d := range decisions {
-		if d.As == cell.AsIgnored && d.Column != "" && !seen[d.Column] && j.Data.Read[d.Column] == "" {
-			names = append(names, scalar(d.Column))
-		}
-	}
-	if seen == nil || names == nil {
-		return nil
-	}
-	if most := 20; len(names) > most {
-		names = append(names[:most], "and "+plural(int64(len(names)-most), "other"))
-	}
-	return []param.Warning{param.Warningf("unsampled_columns", "the job was drafted from a sample that lacks these "+
-		"columns, so they are not features: %s. To use the values that other rows may have, "+
-		"repeat the command with --all-rows --force", strings.Join(names, ", "))}
 }
 
 // lacksClasses reports whether the label has fewer than two values. If it is not given, a column with a label's name

@@ -42,7 +42,6 @@ type Survey struct {
 	source  datashard.Source
 	given   *job.Job       // as in Profiler
 	scale   float64        // the rows of the data for each one that was read
-	seen    SampledColumns // nil unless only an excerpt was read
 	typed   *profile.Typed // nil for sparse rows
 	sampled []int64        // the position in the dataset of each row of the columns' samples
 	hashed  *hashSample
@@ -139,10 +138,7 @@ func (p Profiler) Profile(ctx context.Context, source datashard.Source, options 
 		}
 	}
 	p.Progress("reading all rows", 0)
-	d, err := open(source, func(s datashard.Source) (*datashard.Scanner, error) {
-		s.LocalHash = !p.ShowsHash
-		return datashard.Open(ctx, s, options)
-	})
+	d, err := p.openAll(ctx, source, options)
 	if err != nil {
 		return nil, err
 	}
@@ -161,6 +157,15 @@ func (p Profiler) Profile(ctx context.Context, source datashard.Source, options 
 		return nil, err
 	}
 	return s, p.setLabel(ctx, s, options)
+}
+
+// openAll opens all rows of a dataset.
+func (p Profiler) openAll(ctx context.Context, source datashard.Source,
+	options datashard.Options) (*datashard.Scanner, error) {
+	return open(source, func(s datashard.Source) (*datashard.Scanner, error) {
+		s.LocalHash = !p.ShowsHash
+		return datashard.Open(ctx, s, options)
+	})
 }
 
 // checkLabel rejects a label that is not a column.
