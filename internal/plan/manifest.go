@@ -91,6 +91,9 @@ type Manifest struct {
 	// Classes are the names of the labels 0, 1, …, nil where labels are numbers or where
 	// Transform has their names.
 	Classes []string `json:",omitempty"`
+	// IntegerClasses says whether integer labels are classes, by the features of their rows. It is only set for a table
+	// whose job has left that open.
+	IntegerClasses *bool `json:",omitempty"`
 	// Rules is the version of the rules by which columns are read, 0 for version 1.
 	Rules compat.DataRules `json:",omitempty"`
 	// Label is the column that was recognized as the label by its name, or "" if the job names one or there is none.

@@ -240,3 +240,6 @@ func (c *Column) explain() *coltype.Decision {
 	}
 	return c.decision
 }
+
+// pick returns the values of some rows.
+func pick[T any](values []T, rows []int) []T { return buffer.Gather([]T{}, values, rows) }

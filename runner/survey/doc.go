@@ -30,7 +30,7 @@
 //
 //   - The roles of the columns: roles.go. draftfeature.go makes a feature of each column, and
 //     draftread.go samples its notation.
-//   - The task: task.go and labelmeans.go decide between classes and quantities. events.go recognizes a log of events,
+//   - The task: task.go decides between classes and quantities. events.go recognizes a log of events,
 //     for a recommender. decomposition.go and rank.go draft a job without labels. A modelCheck (modelcheck.go, glm.go)
 //     fits small models to choose the loss and the transforms of numbers.
 //   - The validation split: validation.go, from the groups and the drift of groups.go, the copied rows of copies.go,

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"parley/internal/feature/screening"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
@@ -114,10 +115,10 @@ type jobDraft struct {
 	hashed bool         // the draft sets data.hash; jobFile decides that
 	goal   learningTask // the model kind and the label's options; zero for a job without labels
 
-	task      Task         // what the user says that the labels are
-	doubt     taskDoubt    // about the guessed task
-	wordPairs bool         // the variant has pairs of words
-	variant   *job.Variant // nil unless validation chooses among several drafts
+	task      Task            // what the user says that the labels are
+	doubt     screening.Doubt // about the guessed task
+	wordPairs bool            // the variant has pairs of words
+	variant   *job.Variant    // nil unless validation chooses among several drafts
 
 	events       *eventLog  // nil unless the model is als
 	ratings      *eventLog  // nil unless the model is fm for ratings
@@ -177,7 +178,7 @@ func (d *jobDraft) calibratesIntervals() bool {
 		return false
 	}
 	label := d.survey.Label.Values
-	return label.isNumeric() && label.Distinct > fewClasses && !d.mapsLabel()
+	return label.isNumeric() && label.Distinct > screening.FewClasses && !d.mapsLabel()
 }
 
 // badRows bounds the rows that training rejects: malformed and unlabeled ones, and those with a value of the wrong type
@@ -198,9 +199,6 @@ func (d *jobDraft) badRows() int64 {
 	}
 	return n
 }
-
-// fewClasses is the number of distinct integers up to which they may be class codes.
-const fewClasses = 20
 
 // learningTask is the model kind and the label options that are guessed for a dataset.
 type learningTask struct {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/feature/screening"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
@@ -174,7 +175,7 @@ func (e *eventLog) notes(given *job.Data) (notes []string) {
 			c.Name, thousands(c.negatives), thousands(c.Values+c.Missing)))
 	}
 	isAction := func(c *Column) bool {
-		return c.Type == Category && c.hasWord(actionWords) && 1 < c.Distinct && c.Distinct <= fewClasses
+		return c.Type == Category && c.hasWord(actionWords) && 1 < c.Distinct && c.Distinct <= screening.FewClasses
 	}
 	if i := slices.IndexFunc(e.others, isAction); i >= 0 && e.strength == nil {
 		c := e.others[i]

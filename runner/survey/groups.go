@@ -32,7 +32,7 @@ func (d *jobDraft) findGap() {
 	if s.Sparse != nil || d.ratings != nil || !d.choosesSplit() || !d.validates() {
 		return
 	}
-	columns := slices.DeleteFunc(slices.Clone(d.inputs), func(c *Column) bool { return !d.isFeature(c) })
+	columns := d.features()
 	features, time := len(columns), d.splitTime()
 	if i := slices.IndexFunc(d.inputs, (*Column).mayCountPeriods); i >= 0 && !slices.Contains(columns, d.inputs[i]) {
 		columns = append(columns, d.inputs[i])

@@ -11,6 +11,7 @@ import (
 	"parley/internal/diagnostics/related"
 	"parley/internal/feature/fitting"
 	"parley/internal/feature/profile"
+	"parley/internal/feature/screening"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
 	"parley/internal/rows/table"
@@ -117,7 +118,7 @@ func hashIDs(cells *table.Column, first int64, skip []bool) []uint64 {
 }
 
 // isQuantity reports whether a label has too many numbers to compare them as classes.
-func (c *Column) isQuantity() bool { return c.isNumeric() && c.Distinct > fewClasses }
+func (c *Column) isQuantity() bool { return c.isNumeric() && c.Distinct > screening.FewClasses }
 
 // levels returns a number for each cell of a label, or NaN if it has no value. For a quantity, that is the number
 // of quartiles below it, so that a few huge labels do not hide the agreement of all others.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/feature/screening"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 )
@@ -203,7 +204,7 @@ func (w *jobWriter) label() {
 	if numeric {
 		w.line("  # label: {column: %s, above: %s}   # with %s logistic: is it above this threshold?", scalar(l.Column), plainNumber(d.goal.above), w.lossKey())
 	}
-	if c := l.Values; numeric && c.Type == Integer && c.Distinct <= fewClasses {
+	if c := l.Values; numeric && c.Type == Integer && c.Distinct <= screening.FewClasses {
 		w.line("  # label: {column: %s, map: {%s: 1, \"*\": 0}}   # with %s logistic: this value versus the rest",
 			scalar(l.Column), quoted(c.Top[0].Text), w.lossKey())
 	}

@@ -9,6 +9,7 @@ import (
 
 	"parley/internal/feature"
 	"parley/internal/feature/profile"
+	"parley/internal/feature/screening"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
@@ -94,8 +95,8 @@ func firstNamed(columns []*Column, names []string) *Column {
 
 // isTrait reports whether a column is more likely an attribute or an identifier of the rows than their label.
 func (c *Column) isTrait() bool {
-	rareClasses := c.Type == Category && c.Distinct > fewClasses && 5*c.Distinct > c.Values
-	numbered := c.Distinct > fewClasses && coltype.IsSerialName(c.Name)
+	rareClasses := c.Type == Category && c.Distinct > screening.FewClasses && 5*c.Distinct > c.Values
+	numbered := c.Distinct > screening.FewClasses && coltype.IsSerialName(c.Name)
 	return rareClasses || numbered || c.hasWord(traitWords) || coltype.IsIDName(c.Name)
 }
 

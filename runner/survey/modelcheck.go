@@ -44,15 +44,15 @@ func (m *modelCheck) design(compressed []*Column, both bool) [][]float64 {
 	x := [][]float64{slices.Repeat([]float64{1}, len(m.rows))}
 	for _, c := range compressed {
 		numbers := pick(c.sample.Numbers, m.rows)
-		x = append(x, standardized(c.compress(numbers)))
+		x = append(x, screening.Standardized(c.compress(numbers)))
 		if both {
-			x = append(x, standardized(numbers))
+			x = append(x, screening.Standardized(numbers))
 		}
 	}
 	room := min(maxFeatures, len(m.rows)/5)
 	for _, c := range m.inputs {
 		if c.sample.Numbers != nil && !c.huge() && !slices.Contains(compressed, c) && len(x) < room {
-			x = append(x, standardized(pick(c.sample.Numbers, m.rows)))
+			x = append(x, screening.Standardized(pick(c.sample.Numbers, m.rows)))
 		}
 	}
 	for _, c := range m.inputs {
@@ -98,7 +98,7 @@ func logs(xs []float64) []float64 {
 func (m *modelCheck) models(x [][]float64) (all []*sampleModel) {
 	switch m.kind {
 	case "linear":
-		all = append(all, fitModel("squared", x, standardized(pick(m.label.sample.Numbers, m.rows)), nil))
+		all = append(all, fitModel("squared", x, screening.Standardized(pick(m.label.sample.Numbers, m.rows)), nil))
 	case "poisson":
 		var exposure []float64
 		if m.exposure != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/feature/screening"
 	"parley/internal/job"
 	"parley/internal/job/kind"
 	"parley/internal/parse/cell"
@@ -49,7 +50,7 @@ func (n *noteWriter) write() {
 	switch {
 	case d.ratings != nil:
 		n.add("The rows are ratings, so the model is fm, and predicts column %s. For each user's top items, use --model als without --label.", d.ratings.rating.Name)
-	case d.doubt == slightDoubt && d.taskAdvice() != "":
+	case d.doubt == screening.SlightDoubt && d.taskAdvice() != "":
 		n.add("The labels are %s.", d.taskAdvice())
 	}
 	if d.exposure != nil {

@@ -92,7 +92,7 @@ func filled(s profile.Cells, standardize bool) []float64 {
 		return make([]float64, len(values))
 	}
 	if standardize {
-		return standardized(values)
+		return screening.Standardized(values)
 	}
 	mean := linalg.Sum(known) / float64(len(known))
 	for i, x := range values {

@@ -13,13 +13,11 @@ import (
 	"parley/internal/parse/coltype"
 )
 
-// The names of columns with a role, as plainName has them, and words in such names.
+// The names of columns with a role, as plainName has them.
 var (
 	exposureNames = strings.Fields("exposure exposures expo exposureyears earnedexposure personyears persontime pyears policyyears timeatrisk yearsatrisk")
 	// The bare name weight is not listed, since it is more often a physical weight than a sample weight.
 	weightNames = strings.Fields("sampleweight sampleweights samplingweight rowweight caseweight instanceweight exampleweight obsweight surveyweight")
-	countWords  = strings.Fields("count counts cnt nb num n claims numclaims claimnb visits events cases incidents accidents deaths defects goals orders clicks calls")
-	amountWords = strings.Fields("price cost amount income salary revenue age year rating score stars quality grade class category level delay")
 )
 
 // hasWord reports whether the name of the column has one of some words.
@@ -49,9 +47,9 @@ func (c *Column) isCount(exposed bool) bool {
 	switch {
 	case c.Type != Integer || n.Min < 0:
 		return false
-	case c.hasWord(countWords):
+	case coltype.IsCountName(c.Name):
 		return c.Distinct > 2 || exposed
-	case c.Distinct <= 2 || c.hasWord(amountWords):
+	case c.Distinct <= 2 || coltype.IsAmountName(c.Name):
 		return false
 	}
 	skewed := n.Max-n.Mean > 1.5*(n.Mean-n.Min)
@@ -134,6 +132,11 @@ func (c *Column) mayRiseWith(exposure *Column) bool {
 	growth := func(sums [2]float64) float64 { return linalg.Log(sums[1] / rows[1] / (sums[0] / rows[0])) }
 	variance := squares[0]/counts[0]/counts[0] + squares[1]/counts[1]/counts[1] - 1/rows[0] - 1/rows[1]
 	return growth(counts)+float64(standardErrors*math.Sqrt(max(0, variance))) > leastShare*growth(exposures)
+}
+
+// features returns the inputs that are features.
+func (d *jobDraft) features() []*Column {
+	return slices.DeleteFunc(slices.Clone(d.inputs), func(c *Column) bool { return !d.isFeature(c) })
 }
 
 func (d *jobDraft) hasFeature() bool { return slices.ContainsFunc(d.inputs, d.isFeature) }

@@ -8,6 +8,7 @@ import (
 	"parley/datashard"
 	"parley/internal/feature"
 	"parley/internal/feature/profile"
+	"parley/internal/feature/screening"
 	"parley/internal/parse/coltype"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -42,7 +43,7 @@ type sparseAccumulator struct {
 	in      profile.Counter
 	text    []byte
 	sketch  *sparseSketch
-	means   *labelMeans
+	means   *screening.LabelMeans
 }
 
 // profileSparse profiles sparse rows unit by unit. Fit first finds a unit's bad rows, which are quarantined so that the
@@ -56,7 +57,7 @@ func (s *Survey) profileSparse(ctx context.Context, d *datashard.Scanner, loader
 	names := []string{"label", "nonzeros"}
 	sums := sparseAccumulator{profile: newProfile(names, coltype.Profile{}, m.Rows)}
 	sums.binding = (&feature.Config{Rules: feature.Rules}).Bind(names)
-	s.sketch, s.means = new(sparseSketch), &labelMeans{sums: map[float64][]float64{}}
+	s.sketch, s.means = new(sparseSketch), screening.NewLabelMeans()
 	sums.sketch, sums.means = s.sketch, s.means
 	sums.out.Least, sums.out.Most = math.Inf(1), math.Inf(-1)
 	for n := range m.FitUnits() {
@@ -106,9 +107,9 @@ func (s *sparseAccumulator) add(rows *batch.CSR, m *plan.Manifest) {
 			s.note(column)
 			x := float64(rows.Values[int(from)+j])
 			s.out.Least, s.out.Most = min(s.out.Least, x), max(s.out.Most, x)
-			s.means.row[column%sketchSize] += x
+			s.means.Add(uint64(column), x)
 		}
-		s.means.endRow(float64(rows.Labels[i]))
+		s.means.EndRow(float64(rows.Labels[i]))
 	}
 	s.in.Start(&b, &s.binding)
 	s.profile.Add(&s.in, func(row int) int64 { return rows.FirstRow + int64(row) })

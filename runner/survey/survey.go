@@ -11,6 +11,7 @@ import (
 	"parley/datashard/format/vectorcell"
 	"parley/internal/feature/fitting"
 	"parley/internal/feature/profile"
+	"parley/internal/feature/screening"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/parse/coltype"
@@ -45,9 +46,9 @@ type Survey struct {
 	typed   *profile.Typed // nil for sparse rows
 	sampled []int64        // the position in the dataset of each row of the columns' samples
 	hashed  *hashSample
-	sketch  *sparseSketch   // nil unless the rows are sparse
-	means   *labelMeans     // likewise
-	trials  *profile.Sample // a larger sample of whole cells; nil without Profiler.Trials
+	sketch  *sparseSketch         // nil unless the rows are sparse
+	means   *screening.LabelMeans // likewise
+	trials  *profile.Sample       // a larger sample of whole cells; nil without Profiler.Trials
 
 	wide      vectorcell.WideColumns // of Spark's vectors that are read as sparse rows
 	positions map[string]int         // of the Columns, by name

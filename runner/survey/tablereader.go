@@ -19,9 +19,6 @@ import (
 	"parley/internal/rows/table"
 )
 
-// mostSampleRows bounds the sample from which a survey estimates how the columns relate to the label.
-const mostSampleRows = 20_000
-
 // tableReader profiles the rows of a table, in parts that all cores read.
 type tableReader struct {
 	survey   *Survey
@@ -125,7 +122,7 @@ func newProfile(names []string, settings coltype.Profile, rows int64) *profile.T
 	// So a large table has room for only a few thousand in each column, which then stay in the processor's cache.
 	const largeCells, allNumbers, leastNumbers, mostNumbers = 1 << 22, 1 << 17, 256, 2000
 	t := profile.NewTable(slices.Repeat([]profile.Mode{profile.Inferred}, len(names)), settings)
-	size := profile.SampleRows(mostSampleRows, len(names))
+	size := profile.SampleRows(profile.LabelRows, len(names))
 	t.Sample = &profile.Sample{Selector: profile.NewSelector(size, rows), CellBytes: profile.KeptBytes}
 	t.Details = make([]profile.Details, len(names))
 	for i, name := range names {

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"parley/internal/feature/screening"
 	"parley/internal/param"
 	"parley/internal/parse/coltype"
 	"parley/internal/plan"
@@ -78,7 +79,7 @@ func (d *jobDraft) sufficientHoldout() float64 {
 	}
 	label := d.survey.Label.Values
 	rarest := label.Values - label.Top[0].Rows // a quantity may be 0 in nearly all rows
-	if d.goal.kind == "softmax" || !label.isNumeric() || label.Distinct <= fewClasses {
+	if d.goal.kind == "softmax" || !label.isNumeric() || label.Distinct <= screening.FewClasses {
 		rarest = label.rarest
 	}
 	share := max(enoughRows/float64(label.Values), enoughOfClass/float64(max(1, rarest)))

@@ -444,6 +444,7 @@ func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 	if err := f.account(&final, t); err != nil {
 		return nil, err
 	}
+	f.guessTask(&final, t)
 	if m.Unsampled { // the sample completes it
 		frequencies := func(top, longest int) []feature.Frequencies { return f.total().Frequencies(t, top, longest) }
 		final.Baseline = drift.OfFit(frequencies).Encode()

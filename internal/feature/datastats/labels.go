@@ -7,6 +7,7 @@ import (
 
 	"parley/internal/feature"
 	"parley/internal/feature/fitting"
+	"parley/internal/feature/screening"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/migrate"
@@ -130,3 +131,19 @@ func UnmatchedKeys(path string, keys []string) []param.Warning {
 
 // someOf quotes the first of some labels.
 func someOf(labels []string) string { return display.Abbreviate(buffer.Map(labels, strconv.Quote), 5) }
+
+// guessTask sets IntegerClasses of the manifest of training data, and warns if the other task is plausible too.
+func (f *Collector) guessTask(m *plan.Manifest, t *feature.Transform) {
+	isOther := func(l plan.Label) bool { return l.Name != "" || l.Value != float32(int64(l.Value)) }
+	if len(m.Labels) <= 2 || slices.ContainsFunc(m.Labels, isOther) {
+		return
+	}
+	classes, doubt, ok := f.total().HasClasses(m.Labels, t)
+	if ok {
+		m.IntegerClasses = &classes
+	}
+	if doubt == screening.RealDoubt {
+		m.Warnings = append(m.Warnings, param.Warningf("uncertain_task", "the integers of the label %s may be codes "+
+			"or quantities: set model.loss to softmax or to mse", f.plan.LabelColumn()))
+	}
+}

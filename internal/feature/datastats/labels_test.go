@@ -2,6 +2,7 @@ package datastats_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
 	"parley/internal/rows/batch"
 )
 
@@ -125,5 +127,26 @@ func TestUnmatchedKeysOfEachDataset(t *testing.T) {
 	test := describe(t, "csv", labelled("csv", ">50K.", "<=50K."), spec, train)
 	if train.warns("label_map_unmatched") || !test.warns("label_map_unmatched") {
 		t.Errorf("warnings %v, and %v of the test data", train.Warnings, test.Warnings)
+	}
+}
+
+// The frequencies of these labels are even, so only the feature tells a quantity from classes.
+func TestIntegerLabelsOfTables(t *testing.T) {
+	for first, effectOf := range map[int]func(label int) int{
+		1990: func(label int) int { return label },
+		1:    func(label int) int { return label * 10 % 23 },
+	} {
+		text := "x,label\n"
+		for row := range 2300 {
+			text += fmt.Sprintf("%d.%d,%d\n", effectOf(row%23), row%10, first+row%23)
+		}
+		for _, features := range [][]job.Feature{nil, {{Numeric: "x"}}} {
+			m := describe(t, "csv", text, fitting.Spec{Target: fitting.ForAny, Features: features}, nil).Manifest
+			j := &job.Job{AutoLoss: job.AnyLoss}
+			choice.Loss(j, m, false)
+			if want := map[int]job.Loss{1990: "mse", 1: "softmax"}[first]; j.Model.Loss != want {
+				t.Errorf("labels from %d, features %v: the loss is %s", first, features, j.Model.Loss)
+			}
+		}
 	}
 }

@@ -6,6 +6,8 @@ import (
 
 	"parley/internal/feature"
 	"parley/internal/feature/profile"
+	"parley/internal/feature/screening"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
@@ -45,10 +47,13 @@ func (p *Plan) positionOf(column int) int {
 
 // newSample returns an empty sample if some decision may need one, and otherwise nil.
 func (p *Plan) newSample() *profile.Sample {
-	if !slices.ContainsFunc(p.config.Auto, p.isOpen) {
+	most := int64(profile.TestedRows)
+	if p.guessesTask() {
+		most = profile.LabelRows
+	} else if !slices.ContainsFunc(p.config.Auto, p.isOpen) {
 		return nil
 	}
-	size := profile.SampleRows(profile.TestedRows, len(p.names))
+	size := profile.SampleRows(most, len(p.names))
 	return &profile.Sample{Selector: profile.NewSelector(size, p.spec.Rows), CellBytes: profile.KeptBytes}
 }
 
@@ -71,7 +76,7 @@ func (f *Fit) Findings() *plan.Findings {
 
 func (f *Fit) decide() *openTypes {
 	o := &openTypes{byName: map[string]coltype.Type{}}
-	if f.columns.Sample != nil {
+	if slices.ContainsFunc(f.plan.config.Auto, f.plan.isOpen) {
 		typed := f.typed()
 		typed.FindQuantities()
 		unused := typed.Unused()
@@ -182,3 +187,39 @@ func (f *Fit) unusedColumns() []string {
 
 // Doubts warns of the columns whose looks the label contradicts.
 func (f *Fit) Doubts() []param.Warning { return profile.DoubtWarnings(f.Findings().Doubts) }
+
+// guessesTask reports whether the rows must show if the integers in the label's column are classes.
+func (p *Plan) guessesTask() bool {
+	l := p.config.Label
+	return p.spec.Target == ForAny && !p.config.Rules.IsFrozen() && l != nil && l.Map == nil && l.Above == nil
+}
+
+// HasClasses reports whether the labels of a table are classes, as a draft would. labels are the distinct ones, which
+// must all be integers, and t is the result of Finish. ok is false unless the job has left the loss open.
+func (f *Fit) HasClasses(labels []plan.Label, t *feature.Transform) (classes bool, doubt screening.Doubt, ok bool) {
+	if !f.plan.guessesTask() {
+		return false, screening.NoDoubt, false
+	}
+	label := screening.IntegerLabel{Name: f.plan.LabelColumn(), Distinct: int64(len(labels)),
+		Least: float64(labels[0].Value), Most: float64(labels[len(labels)-1].Value)}
+	for _, l := range labels {
+		label.Rows += l.Rows
+		label.TopRows = max(label.TopRows, l.Rows)
+	}
+	sample := f.AllRows().columns.Sample
+	rows := buffer.Sequence[int](len(sample.Positions()))
+	cellsOf := func(name string) profile.Cells {
+		r := f.reading(name)
+		if r == cell.Undecided && (name == label.Name || f.plan.config.IsNumeric(name)) {
+			r = cell.AsNumber
+		}
+		return sample.Column(f.plan.index.Of(name), rows, r)
+	}
+	classes, doubt = label.HasClasses(func() *screening.LabelMeans {
+		y, r := cellsOf(label.Name), &t.Definition().Config
+		inputs := setOf((&feature.Config{Features: r.Features, Text: r.Text}).Needs())
+		names := slices.DeleteFunc(slices.Clone(f.plan.names), func(name string) bool { return !inputs[name] })
+		return profile.LabelMeans(y.Numbers, buffer.Map(names, cellsOf), y.Present())
+	})
+	return classes, doubt, true
+}

@@ -10,6 +10,7 @@ import (
 
 	"parley/internal/feature/screening"
 	"parley/internal/job"
+	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
@@ -168,4 +169,27 @@ func (o *orderTest) isSortedBy(numbers []float64) bool {
 	}
 	blocks := len(slices.Compact(buffer.Gather(nil, o.label.Texts, rows)))
 	return blocks <= blocksPerClass*len(countTexts(o.label.Texts)) && 4*blocks < len(rows)
+}
+
+// LabelRows is the number of sampled rows from which LabelMeans tells hundreds of labels apart.
+const LabelRows = 20_000
+
+// LabelMeans returns the means of some rows of the features. Their numbers count by their ranks, and their categories
+// and texts by their words.
+func LabelMeans(labels []float64, features []Cells, rows []int) *screening.LabelMeans {
+	ranks := buffer.Map(features, func(c Cells) []float64 { return screening.Standardized(screening.Ranks(c.Numbers)) })
+	m := screening.NewLabelMeans()
+	for _, row := range rows {
+		for i, c := range features {
+			if c.Numbers != nil {
+				m.Add(uint64(i), ranks[i][row])
+				continue
+			}
+			for word := range strings.FieldsSeq(c.Texts[row]) {
+				m.Add(linalg.Mix(HashText([]byte(word))+uint64(i)), 1)
+			}
+		}
+		m.EndRow(labels[row])
+	}
+	return m
 }

@@ -4,6 +4,8 @@
 // includes the row's own label. Forward selection in a linear regression on these means then finds the groupings that
 // add something to the others. Package profile thus tells quantities from ids, and drafts find the crosses that are
 // worth a trial. The results have the same bits on all machines. A [Screening] is not safe for concurrent use.
+//
+// [IntegerLabel] (task.go) tells classes from quantities, by the [LabelMeans] of the rows.
 package screening
 
 import (
@@ -12,6 +14,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"gonum.org/v1/gonum/stat"
 
 	"parley/internal/linalg"
 )
@@ -282,6 +286,18 @@ func OneHot(cells []string, value string) []float64 {
 	for i, cell := range cells {
 		if cell == value {
 			out[i] = 1
+		}
+	}
+	return out
+}
+
+// Standardized returns numbers with mean 0 and variance 1. NaN becomes 0, as in training.
+func Standardized(xs []float64) []float64 {
+	mean, variance := stat.PopMeanVariance(slices.DeleteFunc(slices.Clone(xs), math.IsNaN), nil)
+	out := make([]float64, len(xs))
+	for i, x := range xs {
+		if !math.IsNaN(x) && variance > 0 {
+			out[i] = (x - mean) / math.Sqrt(variance)
 		}
 	}
 	return out

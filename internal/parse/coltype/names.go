@@ -139,3 +139,16 @@ func IsSerialName(name string) bool {
 	words := NameWords(name)
 	return len(words) > 0 && slices.Contains(serialWords, words[len(words)-1])
 }
+
+var (
+	countWords = strings.Fields(`count counts cnt nb num n claims numclaims claimnb visits events cases incidents
+		accidents deaths defects goals orders clicks calls`)
+	amountWords = strings.Fields(`price cost amount income salary revenue age year rating score stars quality grade
+		class category level delay`)
+)
+
+// IsCountName reports whether a label is named like a count.
+func IsCountName(name string) bool { return HasWord(name, countWords) }
+
+// IsAmountName reports whether a label is named like another number than a count.
+func IsAmountName(name string) bool { return HasWord(name, amountWords) }

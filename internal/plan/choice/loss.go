@@ -29,8 +29,8 @@ func Loss(j *job.Job, train *plan.Manifest, oneOutput bool) Decision {
 }
 
 // labelKind tells whether the labels of a dataset are two classes, several classes or numbers, and
-// why. Whole numbers can be either: they are taken for class codes unless their frequencies look like
-// those of a quantity.
+// why. Whole numbers can be either. The fit of a table has decided that by its features. Otherwise they are
+// taken for class codes unless their frequencies look like those of a quantity.
 func labelKind(train *plan.Manifest) (objective.LabelType, string) {
 	const (
 		fewClasses   = 32 // more classes than this must be numbered without gaps, and be about equally frequent
@@ -48,6 +48,9 @@ func labelKind(train *plan.Manifest) (objective.LabelType, string) {
 		return objective.Classes, "all rows have the same label"
 	case n == 0 || slices.ContainsFunc(labels, func(l plan.Label) bool { return l.Value != float32(int64(l.Value)) }):
 		return objective.Numbers, "the labels are numbers"
+	case train.IntegerClasses != nil && *train.IntegerClasses:
+	case train.IntegerClasses != nil:
+		return objective.Numbers, "the labels are integers that behave like a quantity" + forNumbers
 	case n > 3 && !train.Counted && train.Rows < int64(rowsPerClass*n) || n > fewClasses && !(isNumbered(labels) && plan.Balanced(labels, evenCounts)):
 		return objective.Numbers, fmt.Sprintf("the labels are %d distinct integers%s", n, forNumbers)
 	case n > 4 && hasOnePeak(labels) && !plan.Balanced(labels, evenCounts):

@@ -1,27 +1,37 @@
-package survey
+package screening
 
 import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 
-	"parley/internal/feature/profile"
-	"parley/internal/feature/screening"
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 )
 
-// labelMeans sums up the rows that have each label. Their features are folded into sketchSize numbers.
-type labelMeans struct {
+const (
+	// MostLabels is the number of different integers up to which they may be classes.
+	MostLabels = 1000
+	// sketchSize is prime, so that regularly spaced features do not collide.
+	sketchSize = 251
+)
+
+// LabelMeans sums up the rows that have each label. Their features are folded into sketchSize numbers.
+type LabelMeans struct {
 	sums    map[float64][]float64 // by label; the last element counts the rows
 	squares float64               // of all rows
-	row     [sketchSize]float64   // the caller adds the features of the next row
+	row     [sketchSize]float64   // the features of the next row
 }
 
-// endRow adds m.row to the rows of a label, and clears it.
-func (m *labelMeans) endRow(label float64) {
-	if m.sums[label] == nil && len(m.sums) < maxClasses {
+// NewLabelMeans returns the means of no rows.
+func NewLabelMeans() *LabelMeans { return &LabelMeans{sums: map[float64][]float64{}} }
+
+// Add adds x to a feature of the next row. Any number may stand for the feature.
+func (m *LabelMeans) Add(feature uint64, x float64) { m.row[feature%sketchSize] += x }
+
+// EndRow adds that row to those of a label.
+func (m *LabelMeans) EndRow(label float64) {
+	if m.sums[label] == nil && len(m.sums) < MostLabels {
 		m.sums[label] = make([]float64, sketchSize+1)
 	}
 	if sum := m.sums[label]; sum != nil {
@@ -32,55 +42,27 @@ func (m *labelMeans) endRow(label float64) {
 	clear(m.row[:])
 }
 
-// labelMeans returns those of the sparse rows, or of the sampled rows of a table. A table's numbers count by their
-// ranks, and its categories and texts by their words.
-func (d *jobDraft) labelMeans() *labelMeans {
-	if d.survey.Sparse != nil {
-		return d.survey.means
-	}
-	m, label := &labelMeans{sums: map[float64][]float64{}}, &d.survey.Label.Values.sample
-	columns := slices.DeleteFunc(slices.Clone(d.inputs), func(c *Column) bool { return !d.isFeature(c) })
-	columns = append(columns, d.texts...)
-	ranks := make([][]float64, len(columns))
-	for i, c := range columns {
-		ranks[i] = standardized(screening.Ranks(c.sample.Numbers))
-	}
-	for _, row := range d.trainingRows() {
-		for i, c := range columns {
-			if c.sample.Numbers != nil {
-				m.row[i%sketchSize] += ranks[i][row]
-				continue
-			}
-			for word := range strings.FieldsSeq(c.sample.Texts[row]) {
-				m.row[linalg.Mix(profile.HashText([]byte(word))+uint64(i))%sketchSize]++
-			}
-		}
-		m.endRow(label.Numbers[row])
-	}
-	return m
-}
-
 // labels returns the labels in ascending order.
-func (m *labelMeans) labels() []float64 { return slices.Sorted(maps.Keys(m.sums)) }
+func (m *LabelMeans) labels() []float64 { return slices.Sorted(maps.Keys(m.sums)) }
 
-func (m *labelMeans) rows(label float64) float64 { return m.sums[label][sketchSize] }
+func (m *LabelMeans) rows(label float64) float64 { return m.sums[label][sketchSize] }
 
 // hasDominantZero reports whether the least label has more rows than all others together, as the 0 of a count may.
-func (m *labelMeans) hasDominantZero() bool {
+func (m *LabelMeans) hasDominantZero() bool {
 	rows := buffer.Map(m.labels(), m.rows)
 	return 2*rows[0] > linalg.Sum(rows)
 }
 
 // decline reports whether the upper half of the labels, without the least one, is far rarer than the lower half, as the
 // tail of a count is.
-func (m *labelMeans) decline() bool {
+func (m *LabelMeans) decline() bool {
 	rows := buffer.Map(m.labels()[1:], m.rows)
 	half := len(rows) / 2
 	return linalg.Sum(rows[:half]) > 1.5*linalg.Sum(rows[len(rows)-half:])
 }
 
 // skips reports whether an integer is absent between two labels so frequent that a quantity would have it too.
-func (m *labelMeans) skips() bool {
+func (m *LabelMeans) skips() bool {
 	const frequent = 10
 	labels := m.labels()
 	for i, label := range labels[1:] {
@@ -97,7 +79,7 @@ const leastSignal = 3
 // disorder returns the squared distance between the mean rows of neighboring ones of some labels, over that between
 // those of all other pairs, both without what sampling noise adds. It is near 1 for codes, and near 0 for a quantity.
 // known is false if the labels have too few rows each, or if the features hardly tell them apart.
-func (m *labelMeans) disorder(labels []float64) (ratio float64, known bool) {
+func (m *LabelMeans) disorder(labels []float64) (ratio float64, known bool) {
 	const leastRows = 5
 	if len(labels) < 3 || linalg.Sum(buffer.Map(labels, m.rows)) < float64(leastRows*len(labels)) {
 		return 0, false
@@ -108,7 +90,7 @@ func (m *labelMeans) disorder(labels []float64) (ratio float64, known bool) {
 
 // bend reports whether the way from the first of three labels to the last is clearly longer through the second. Their
 // disorder does not tell that from unequal steps on a line.
-func (m *labelMeans) bend(labels []float64) bool {
+func (m *LabelMeans) bend(labels []float64) bool {
 	const longer = 1.1
 	distance := func(a, b float64) float64 {
 		pair, _ := m.distances([]float64{a, b})
@@ -118,7 +100,7 @@ func (m *labelMeans) bend(labels []float64) bool {
 }
 
 // differ reports whether the features tell some of two or more labels apart.
-func (m *labelMeans) differ(labels []float64) bool {
+func (m *LabelMeans) differ(labels []float64) bool {
 	near, far := m.distances(labels)
 	return near.signal() > leastSignal || far.signal() > leastSignal
 }
@@ -138,7 +120,7 @@ func (d labelDistances) signal() float64 { return 1 + d.excess/d.noise }
 func (d labelDistances) areWide() bool { return d.excess > d.weights*d.spread }
 
 // distances returns those of the neighbors among some labels, and those of all other pairs.
-func (m *labelMeans) distances(labels []float64) (near, far labelDistances) {
+func (m *LabelMeans) distances(labels []float64) (near, far labelDistances) {
 	rows, noise := 0.0, m.squares
 	for _, label := range m.labels() {
 		sum := m.sums[label][:sketchSize]
