@@ -76,9 +76,7 @@ func (p Profiler) lacksFields(ctx context.Context, s *Survey, options datashard.
 		return true
 	}
 	defer all.Close() // read only
-	return slices.ContainsFunc(all.Schema().Columns(), func(name string) bool {
-		return s.column(name) == nil && s.source.GivenRead[name] != "ignore"
-	})
+	return slices.ContainsFunc(all.Schema().Columns(), func(name string) bool { return s.column(name) == nil })
 }
 
 // lacksValues reports whether an excerpt has missed the values of a column that it would leave out: an empty one, or a

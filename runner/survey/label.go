@@ -126,7 +126,7 @@ func (s *Survey) SetLabel(name string) error {
 
 // CheckReadings returns an error if data.read, for which --ignore is short, names a column that a table lacks.
 func (s *Survey) CheckReadings(read map[string]string) error {
-	if s.Sparse != nil || s.IsSample() && s.Format == "jsonl" { // other rows of jsonl may have more columns
+	if s.Sparse != nil {
 		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(read)) {

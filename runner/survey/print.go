@@ -80,7 +80,7 @@ func (s *Survey) printBad(b *strings.Builder) {
 }
 
 func (s *Survey) reasons() string {
-	parts := buffer.Map(s.Reasons, func(r BadRowCount) string { return r.Code + " " + thousands(r.Rows) })
+	parts := buffer.Map(s.Reasons, func(r fitting.BadRowCount) string { return r.Code + " " + thousands(r.Rows) })
 	return strings.Join(parts, ", ")
 }
 

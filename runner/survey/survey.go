@@ -30,13 +30,13 @@ type Survey struct {
 	Rows    int64        `json:"rows"`  // bad ones too
 	SHA256  string       `json:"sha256"`
 	// Table is the version of a table that was read, nil where the data is files.
-	Table   *plan.TableVersion `json:"table,omitempty"`
-	BadRows int64              `json:"bad_rows"`
-	Reasons []BadRowCount      `json:"reasons"` // bad rows by code, the most frequent first
-	Places  []BadRow           `json:"places"`  // the first five bad rows
-	Columns []Column           `json:"columns"` // of formats with columns
-	Sparse  *SparseStats       `json:"sparse,omitempty"`
-	Label   *Label             `json:"label,omitempty"` // nil: nothing can be one
+	Table   *plan.TableVersion    `json:"table,omitempty"`
+	BadRows int64                 `json:"bad_rows"`
+	Reasons []fitting.BadRowCount `json:"reasons"` // bad rows by code, the most frequent first
+	Places  []BadRow              `json:"places"`  // the first five bad rows
+	Columns []Column              `json:"columns"` // of formats with columns
+	Sparse  *SparseStats          `json:"sparse,omitempty"`
+	Label   *Label                `json:"label,omitempty"` // nil: nothing can be one
 	// Decisions explain the column types that are not obvious, as in a job's report.json.
 	Decisions []coltype.Decision `json:"decisions"`
 
@@ -56,12 +56,6 @@ type Survey struct {
 	continued   []string                // set by Continue
 	positive    string                  // set by KeepPositive
 	profileTest func() (*Survey, error) // set by CompareTest, if the values of the test data may choose the split
-}
-
-// BadRowCount is the number of bad rows with one error code.
-type BadRowCount struct {
-	Code string `json:"code"`
-	Rows int64  `json:"rows"`
 }
 
 // BadRow is the location of a bad row, and the reason.
@@ -182,8 +176,9 @@ func (p Profiler) profileRows(ctx context.Context, source datashard.Source, d *d
 	if err != nil {
 		return nil, err
 	}
-	s := &Survey{Path: source.Path, Format: source.Format, Files: len(m.Files), Rows: m.Rows, SHA256: m.SHA256, Table: m.Table, source: source,
-		Reasons: []BadRowCount{}, Places: []BadRow{}, Columns: []Column{}, Decisions: []coltype.Decision{}}
+	s := newSurvey(source, len(m.Files))
+	s.Rows = m.Rows
+	s.SHA256, s.Table = m.SHA256, m.Table
 	s.scale, s.wide = d.Scale(), d.Schema().Wide()
 	s.given = p.Given
 	for _, f := range m.Files {
@@ -200,7 +195,9 @@ func (p Profiler) profileRows(ctx context.Context, source datashard.Source, d *d
 	if err != nil {
 		return nil, err
 	}
-	slices.SortFunc(s.Reasons, func(a, b BadRowCount) int { return cmp.Or(cmp.Compare(b.Rows, a.Rows), cmp.Compare(a.Code, b.Code)) })
+	slices.SortFunc(s.Reasons, func(a, b fitting.BadRowCount) int {
+		return cmp.Or(cmp.Compare(b.Rows, a.Rows), cmp.Compare(a.Code, b.Code))
+	})
 	s.markLists(d.Schema())
 	s.extrapolate()
 	return s, nil
@@ -218,10 +215,15 @@ func (p Profiler) setLabel(ctx context.Context, s *Survey, options datashard.Opt
 	return p.testIDs(ctx, s, options)
 }
 
+// newSurvey returns a survey without rows, whose lists are empty in JSON.
+func newSurvey(source datashard.Source, files int) *Survey {
+	return &Survey{Path: source.Path, Format: source.Format, Files: files, source: source,
+		Reasons: []fitting.BadRowCount{}, Places: []BadRow{}, Columns: []Column{}, Decisions: []coltype.Decision{}}
+}
+
 // withoutRows is the survey of a file that has no rows, and says which columns they would have.
 func withoutRows(source *datashard.Source, d *datashard.Scanner) *Survey {
-	s := &Survey{Path: source.Path, Format: source.Format, Files: 1, source: *source,
-		Reasons: []BadRowCount{}, Places: []BadRow{}, Columns: []Column{}, Decisions: []coltype.Decision{}}
+	s := newSurvey(*source, 1)
 	for _, name := range d.Schema().Columns() {
 		s.Columns = append(s.Columns, Column{Name: name, Type: Empty, Top: []ValueCount{}, typed: new(profile.TypedColumn)})
 	}
@@ -258,10 +260,10 @@ func open(source datashard.Source,
 // addBad counts a bad row, and lists it if it is among the first.
 func (s *Survey) addBad(r plan.BadRow) {
 	s.BadRows++
-	if i := slices.IndexFunc(s.Reasons, func(c BadRowCount) bool { return c.Code == r.Code }); i >= 0 {
+	if i := slices.IndexFunc(s.Reasons, func(c fitting.BadRowCount) bool { return c.Code == r.Code }); i >= 0 {
 		s.Reasons[i].Rows++
 	} else {
-		s.Reasons = append(s.Reasons, BadRowCount{r.Code, 1})
+		s.Reasons = append(s.Reasons, fitting.BadRowCount{Code: r.Code, Rows: 1})
 	}
 	if len(s.Places) < shownPlaces {
 		s.Places = append(s.Places, BadRow{Row: r.Row, File: r.File, Line: r.Line, Code: r.Code, Reason: r.Reason})

@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"parley/datashard"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/param"
 )
@@ -99,7 +100,7 @@ func TestBadRowsAreCountedAndLeftOut(t *testing.T) {
 	if diff := cmp.Diff(want, s.Places, cmpopts.IgnoreFields(BadRow{}, "File", "Reason")); diff != "" {
 		t.Error(diff)
 	}
-	if s.BadRows != 3 || s.Rows != 5 || !cmp.Equal(s.Reasons, []BadRowCount{{"columns", 3}}) {
+	if s.BadRows != 3 || s.Rows != 5 || !cmp.Equal(s.Reasons, []fitting.BadRowCount{{Code: "columns", Rows: 3}}) {
 		t.Errorf("%d of %d rows bad: %v", s.BadRows, s.Rows, s.Reasons)
 	}
 	if c := s.Columns[1]; c.Values != 2 || c.Numbers.Max != 8 {

@@ -57,12 +57,12 @@ func arrowFields(metadata func(key string) (string, bool)) []Field {
 }
 
 // markDictionaries sets Field.Dictionary for the strings of a Parquet file, which has no such type itself.
-func (f *File) markDictionaries(metadata func(key string) (string, bool)) {
+func (f *File) markDictionaries(written func() []Field) {
 	if !slices.ContainsFunc(f.schema.Fields, func(c Field) bool { return c.Kind == table.Text }) {
 		return
 	}
 	isDictionary := map[string]bool{}
-	for _, c := range arrowFields(metadata) {
+	for _, c := range written() {
 		isDictionary[c.Name] = c.Dictionary
 	}
 	for i := range f.schema.Fields {

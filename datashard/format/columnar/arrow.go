@@ -48,7 +48,7 @@ func openArrow(f *File) error {
 	f.markZones(func(key string) (string, bool) {
 		text, ok := metadata.GetValue(key)
 		return text, ok && key == zonesKey
-	})
+	}, func() []Field { return nil })
 	f.finish(types, func(key string) (string, bool) { return metadata.GetValue(key) })
 	return nil
 }

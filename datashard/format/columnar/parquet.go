@@ -3,6 +3,7 @@ package columnar
 import (
 	"encoding/binary"
 	"io"
+	"sync"
 
 	"parley/internal/param"
 	"parley/internal/rows/table"
@@ -66,8 +67,9 @@ func openParquet(f *File) error {
 		}
 		f.rows += group.NumRows
 	}
-	f.markZones(s.meta.lookup)
-	f.markDictionaries(s.meta.lookup)
+	written := sync.OnceValue(func() []Field { return arrowFields(s.meta.lookup) })
+	f.markZones(s.meta.lookup, written)
+	f.markDictionaries(written)
 	f.finish(types, s.meta.lookup)
 	f.finishWide()
 	return nil

@@ -35,8 +35,8 @@ func zoneOf(name string) string {
 
 // markZones sets Field.Location for the datetime columns. A Parquet type only says whether times are in UTC, so writers
 // keep the original zone in the metadata: Arrow-based ones (pandas, Polars) under "ARROW:schema", and fastparquet under
-// "pandas". If the metadata cannot be parsed, the times stay in UTC.
-func (f *File) markZones(metadata func(key string) (string, bool)) {
+// "pandas". If the metadata cannot be parsed, the times stay in UTC. written returns the result of arrowFields.
+func (f *File) markZones(metadata func(key string) (string, bool), written func() []Field) {
 	if !slices.ContainsFunc(f.schema.Fields, func(c Field) bool { return c.Kind == table.Time }) {
 		return
 	}
@@ -44,7 +44,7 @@ func (f *File) markZones(metadata func(key string) (string, bool)) {
 	if text, ok := metadata("pandas"); ok {
 		pandasZones(zones, text)
 	}
-	for _, c := range arrowFields(metadata) {
+	for _, c := range written() {
 		zones[c.Name] = c.Zone()
 	}
 	if text, ok := metadata(zonesKey); ok && json.Unmarshal([]byte(text), &zones) != nil {

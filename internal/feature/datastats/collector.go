@@ -505,15 +505,11 @@ func (f *Collector) Test(m, like *plan.Manifest) (*plan.Manifest, error) {
 func (f *Collector) complete(m *plan.Manifest, s *fitting.Summary) {
 	m.Nonzeros = s.Nonzeros
 	m.MoreLabels = s.MoreLabels
-	m.Labels = manifestLabels(s.Labels)
+	m.Labels = s.Labels
 	m.Warnings = slices.Concat(m.Warnings, UnmatchedKeys(m.Files[0].Path, f.total().AllRows().Labels().MapUse().Unmatched))
 	m.NameLabels()
-	m.Least, m.LikelyTimes = nil, nil
-	if l := s.Least; l != nil {
-		m.Least = &plan.Label{Value: l.Value, File: l.File, Line: l.Line}
-	}
-	if l := s.Largest; l != nil {
-		m.Largest = &plan.FeatureValue{Value: l.Value, Column: l.Column, File: l.File, Line: l.Line}
-	}
+	m.Least = s.Least
+	m.Largest = s.Largest
+	m.LikelyTimes = nil
 	m.Bad = buffer.Map(f.bad, func(b plan.BadRow) int64 { return b.Row })
 }

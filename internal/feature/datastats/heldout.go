@@ -78,7 +78,7 @@ func (f *Collector) countHeldLabels(m *plan.Manifest) {
 	if m.LabelCodes {
 		labels, _ = f.total().Labels().Codes()
 	}
-	named := plan.Manifest{Labels: manifestLabels(labels), Classes: m.Classes}
+	named := plan.Manifest{Labels: labels, Classes: m.Classes}
 	named.NameLabels() // the rows have only the numbers of the classes in a file of labels
 	trained := map[string]int64{}
 	for _, l := range named.Labels {

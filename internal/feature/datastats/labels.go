@@ -50,12 +50,6 @@ func targetOf(j *job.Job) fitting.LabelUse {
 	return fitting.ForClasses
 }
 
-func manifestLabels(labels []fitting.Label) []plan.Label {
-	return buffer.Map(labels, func(l fitting.Label) plan.Label {
-		return plan.Label{Value: l.Value, Name: l.Name, Rows: l.Rows, File: l.File, Line: l.Line}
-	})
-}
-
 // recode updates the labels in a manifest to match the Transform's label coding: as class codes, or relative to an
 // offset.
 func (f *Collector) recode(m *plan.Manifest, codes bool, offset float64) {
@@ -63,7 +57,7 @@ func (f *Collector) recode(m *plan.Manifest, codes bool, offset float64) {
 	switch {
 	case codes:
 		labels, more := f.total().AllRows().Labels().Codes()
-		m.Labels = manifestLabels(labels)
+		m.Labels = labels
 		m.MoreLabels = more
 		m.Least = nil
 	case offset != 0 && m.Least != nil: // the label counts are of values rounded without the offset: drop them

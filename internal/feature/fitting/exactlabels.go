@@ -10,6 +10,7 @@ import (
 	"parley/internal/feature/profile"
 	"parley/internal/numeric/stats"
 	"parley/internal/param"
+	"parley/internal/plan"
 )
 
 // LabelUse says whether a model treats its labels as classes, numbers or counts.
@@ -110,7 +111,7 @@ func (e *exactLabelStats) code(c *stats.Codec) {
 }
 
 // Codes returns the distinct labels in numeric order, as classes named by their numbers. more reports too many.
-func (l *LabelFit) Codes() (labels []Label, more bool) {
+func (l *LabelFit) Codes() (labels []plan.Label, more bool) {
 	rounded, more := l.rounded.list()
 	labels, many := l.exact.codes.list()
 	for _, label := range rounded {
@@ -124,7 +125,7 @@ func (l *LabelFit) Codes() (labels []Label, more bool) {
 	if more || many || param.TooManyLabels(len(labels), !l.exact.fractions) {
 		return nil, true
 	}
-	slices.SortFunc(labels, func(a, b Label) int { return feature.CompareClassCodes(a.Name, b.Name) })
+	slices.SortFunc(labels, func(a, b plan.Label) int { return feature.CompareClassCodes(a.Name, b.Name) })
 	for i := range labels {
 		labels[i].Value = float32(i)
 	}

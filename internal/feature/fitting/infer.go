@@ -170,32 +170,14 @@ func (cf *columnFit) hasNumericLabel() bool {
 	return cf.plan.spec.Target == ForNumbers || cf.plan.spec.Target == ForCounts || cf.binding.Label.Above != nil
 }
 
-// categoryStatsOf describes the values of an inferred column as categories.
+// categoryStatsOf describes the values of an inferred column as categories, and says what its name suggests.
 func (f *Fit) categoryStatsOf(column, auto int) coltype.CategoryStats {
-	n := f.features.auto[auto].categoryStats()
-	if !f.plan.config.Rules.IsFrozen() {
-		n = f.textsOf(column, &f.features.auto[auto])
+	if f.plan.config.Rules.IsFrozen() {
+		return f.frozenCategoryStats(column, auto)
 	}
-	// Bytes and Words are weighted by the row counts and the profile is not, so the two cannot be compared.
-	if f.plan.spec.Counted {
-		n.Bytes, n.Words = 0, 0
-	}
-	n.IDName = isIDName(f.plan.names[column], f.plan.config.Rules)
-	n.CodeName = f.plan.config.Rules.Has(compat.CodeNames) && coltype.IsCodeName(f.plan.names[column])
-	if f.plan.spec.Decomposition.mayCountTerm(&f.columns.Columns[column]) {
-		n.IDName, n.CodeName = false, false
-	}
-	n.RatioName = f.columns.Columns[column].Clocks > 0 && coltype.IsRatioName(f.plan.names[column])
-	n.DurationName = f.columns.Columns[column].Durations > 0 && coltype.IsDurationName(f.plan.names[column])
-	return n
-}
-
-// isIDName reports whether some rules take a column for ids by its name.
-func isIDName(name string, rules compat.DataRules) bool {
-	if rules.Has(compat.StrictIDNames) {
-		return coltype.IsIDName(name)
-	}
-	return rules.Has(compat.IDNames) && coltype.HasIDWord(name)
+	c := coltype.Column{Profile: &f.columns.Columns[column], Name: f.plan.names[column]}
+	c.IsTerm = f.plan.spec.Decomposition.mayCountTerm(c.Profile)
+	return c.WithName(f.textsOf(column, &f.features.auto[auto]))
 }
 
 // Readings returns the type and notation of each column for which the job or the rows so far determine them.

@@ -4,6 +4,7 @@ import (
 	"parley/internal/feature"
 	"parley/internal/feature/profile"
 	"parley/internal/linalg/buffer"
+	"parley/internal/plan"
 )
 
 // LabelFit is the part of a Fit that counts the labels. It decides which of them are one class (labelspellings.go), and
@@ -72,7 +73,7 @@ func (l *LabelFit) countRow(in *profile.Counter, first BatchOrigin, row int) {
 }
 
 // SpelledLabels returns Summary.Labels with an entry for each spelling of a class.
-func (l *LabelFit) SpelledLabels() []Label {
+func (l *LabelFit) SpelledLabels() []plan.Label {
 	labels, _ := l.rounded.list()
 	return labels
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"parley/internal/param"
+	"parley/internal/plan"
 	"parley/internal/rows/table"
 )
 
@@ -193,7 +194,7 @@ func (e *MixedLabelsError) Text(where func(file int, line int64) string) string 
 }
 
 // list returns the distinct labels, by value, and whether there are too many.
-func (l *labelStats) list() (labels []Label, more bool) {
+func (l *labelStats) list() (labels []plan.Label, more bool) {
 	if l.tooManyNumbers || l.tooManyNames || param.TooManyLabels(len(l.numbers)+len(l.names), !l.fractions) {
 		return nil, true
 	}
@@ -203,21 +204,21 @@ func (l *labelStats) list() (labels []Label, more bool) {
 	for bits, c := range l.numbers {
 		labels = append(labels, c.label(math.Float32frombits(bits), ""))
 	}
-	slices.SortStableFunc(labels, func(a, b Label) int {
+	slices.SortStableFunc(labels, func(a, b plan.Label) int {
 		return cmp.Or(cmp.Compare(a.Value, b.Value), cmp.Compare(a.Name, b.Name))
 	})
 	return labels, false
 }
 
 // smallest returns the smallest numeric label, or nil.
-func (l *labelStats) smallest() *Label {
+func (l *labelStats) smallest() *plan.Label {
 	if l.firstNumber.text == "" {
 		return nil
 	}
 	n := l.least
-	return &Label{Value: n.value, FirstRow: n.at.row, File: n.at.file, Line: n.at.line}
+	return &plan.Label{Value: n.value, File: n.at.file, Line: n.at.line}
 }
 
-func (c *labelCount) label(value float32, name string) Label {
-	return Label{Value: value, Name: name, Rows: c.rows, FirstRow: c.first.row, File: c.first.file, Line: c.first.line}
+func (c *labelCount) label(value float32, name string) plan.Label {
+	return plan.Label{Value: value, Name: name, Rows: c.rows, File: c.first.file, Line: c.first.line}
 }

@@ -4,18 +4,10 @@ import (
 	"math"
 
 	"parley/internal/numeric/stats"
+	"parley/internal/plan"
 )
 
-// LargestValue is the value of largest magnitude in sparse data, and where it is.
-type LargestValue struct {
-	Value  float32
-	Column int64
-	Row    int64 // position in the dataset, from 0
-	File   int
-	Line   int64 // from 1
-}
-
-// largestValueStats finds the LargestValue.
+// largestValueStats finds the value of largest magnitude in sparse data, and where it is.
 type largestValueStats struct {
 	bits   uint32 // of the absolute value, which order like finite floats
 	value  float32
@@ -49,11 +41,11 @@ func (l *largestValueStats) merge(m *largestValueStats) {
 }
 
 // largest returns nil if all values are 0.
-func (l *largestValueStats) largest() *LargestValue {
+func (l *largestValueStats) largest() *plan.FeatureValue {
 	if l.bits == 0 {
 		return nil
 	}
-	return &LargestValue{Value: l.value, Column: l.column, Row: l.at.row, File: l.at.file, Line: l.at.line}
+	return &plan.FeatureValue{Value: l.value, Column: l.column, File: l.at.file, Line: l.at.line}
 }
 
 func (l *largestValueStats) code(c *stats.Codec) {

@@ -109,7 +109,16 @@ func (s *Spec) ValuesRecur() bool { return s.Text != nil || s.User != "" }
 // NamedColumns returns the columns that the spec names, in any role and in no particular order. Patterns are among
 // them as they are written.
 func (s *Spec) NamedColumns() []string {
-	names := slices.Concat([]string{s.User, s.Item, s.Group}, s.Split.Columns(), sortedKeys(s.Read), s.Module.Columns())
+	names := slices.Concat(s.roleColumns(), sortedKeys(s.Read), s.Module.Columns())
+	for _, f := range s.Features {
+		names = append(append(names, f.Columns()...), f.Cross...)
+	}
+	return feature.WithVectors(names)
+}
+
+// roleColumns returns the columns that the keys for labels, weights, ids, text, splits and checks name. Some are empty.
+func (s *Spec) roleColumns() []string {
+	names := append([]string{s.User, s.Item, s.Group}, s.Split.Columns()...)
 	for _, c := range []*job.Column{s.Weight, s.Exposure, s.Offset} {
 		if c != nil {
 			names = append(names, c.Column)
@@ -124,10 +133,7 @@ func (s *Spec) NamedColumns() []string {
 	if q := s.Quality; q != nil {
 		names = slices.AppendSeq(slices.AppendSeq(append(names, q.Unique), maps.Keys(q.Range)), maps.Keys(q.MaxMissing))
 	}
-	for _, f := range s.Features {
-		names = append(append(names, f.Columns()...), f.Cross...)
-	}
-	return feature.WithVectors(names)
+	return names
 }
 
 // Automatic reports whether each column without another purpose is a feature.
@@ -140,15 +146,8 @@ func (s *Spec) Automatic() bool {
 
 // Mentions reports whether the job asks for a column by its name.
 func (s *Spec) Mentions(name string) bool {
-	q := s.Quality
 	_, read := s.Read[name]
-	is := func(c *job.Column) bool { return c != nil && c.Column == name }
-	switch {
-	case read, s.Module.Names(name), is(s.Weight), is(s.Exposure), is(s.Offset), name != "" && (name == s.User || name == s.Item || name == s.Group),
-		slices.Contains(s.Split.Columns(), name), s.Label != nil && s.Label.Column == name,
-		s.Text != nil && (s.Text.Label == name || slices.Contains(textFields(s.Text), name)):
-		return true
-	case q != nil && (q.Unique == name || q.Range[name] != nil || slices.Contains(sortedKeys(q.MaxMissing), name)):
+	if read || s.Module.Names(name) || name != "" && slices.Contains(s.roleColumns(), name) {
 		return true
 	}
 	return slices.ContainsFunc(s.Features, func(f job.Feature) bool {

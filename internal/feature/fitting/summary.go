@@ -5,37 +5,27 @@ import (
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
+	"parley/internal/plan"
 )
 
 // Summary is what a Fit reports about the data.
 type Summary struct {
 	Rows          int64         // including bad rows
 	Bad           []BadRowCount // by code
-	Labels        []Label       // by value; empty if there are too many (param.TooManyLabels)
+	Labels        []plan.Label  // by value; empty if there are too many (param.TooManyLabels)
 	MoreLabels    bool
-	Least         *Label          // the smallest numeric label, or nil
-	Nonzeros      int64           // of sparse rows
-	LargestColumn int64           // of sparse rows, or -1
-	Largest       *LargestValue   // of sparse rows, or nil
-	Columns       []ColumnSummary // those that were read, in the data's order
-	Faults        []QualityFault  // the failed checks of data.quality
+	Least         *plan.Label        // the smallest numeric label, or nil
+	Nonzeros      int64              // of sparse rows
+	LargestColumn int64              // of sparse rows, or -1
+	Largest       *plan.FeatureValue // of sparse rows, or nil
+	Columns       []ColumnSummary    // those that were read, in the data's order
+	Faults        []QualityFault     // the failed checks of data.quality
 }
 
 // BadRowCount is the number of bad rows with one code.
 type BadRowCount struct {
 	Code string `json:"code"`
 	Rows int64  `json:"rows"`
-}
-
-// Label is one distinct label.
-type Label struct {
-	Value float32
-	Name  string // of a class; empty where labels are numbers
-	Rows  int64
-	// The first occurrence. Rows and files count from 0, and lines from 1; line 0 is unknown.
-	FirstRow int64
-	File     int
-	Line     int64
 }
 
 // ColumnSummary holds the statistics of a column.

@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/plan"
 )
 
 func TestSummaryOfColumnsAndFaults(t *testing.T) {
@@ -17,7 +18,7 @@ func TestSummaryOfColumnsAndFaults(t *testing.T) {
 	}
 	want := Summary{
 		Rows: 5, Bad: []BadRowCount{{"number", 1}}, LargestColumn: -1,
-		Labels:  []Label{{Value: 0, Name: "cat", Rows: 1, FirstRow: 1, Line: 3}, {Value: 1, Name: "dog", Rows: 3, FirstRow: 0, Line: 2}},
+		Labels:  []plan.Label{{Value: 0, Name: "cat", Rows: 1, Line: 3}, {Value: 1, Name: "dog", Rows: 3, Line: 2}},
 		Columns: []ColumnSummary{{Name: "id"}, {Name: "x", Missing: 1}, {Name: "c", Missing: 2}, {Name: "y"}},
 		Faults: []QualityFault{
 			{"data.quality.min_rows", "4 rows are usable, but at least 5 are required"},
@@ -60,5 +61,5 @@ func TestManyLabelsAreNotListed(t *testing.T) {
 	if !got.MoreLabels || got.Labels != nil {
 		t.Errorf("%d labels are listed, more %v", len(got.Labels), got.MoreLabels)
 	}
-	same(t, got.Least, &Label{Value: -1, FirstRow: param.MaxLabels, Line: param.MaxLabels + 2})
+	same(t, got.Least, &plan.Label{Value: -1, Line: param.MaxLabels + 2})
 }

@@ -100,8 +100,13 @@ func (c *Column) names() CategoryStats {
 	} else if n.Distinct > 0 || c.Others == 0 {
 		n.Distinct += c.integers.distinct.Estimate()
 	}
+	n.RowNumbers = !c.IsQuantity && c.countsRows()
+	return c.WithName(n)
+}
+
+// WithName adds what the name of the column says to a description of its values.
+func (c *Column) WithName(n CategoryStats) CategoryStats {
 	if !c.IsQuantity {
-		n.RowNumbers = c.countsRows()
 		n.IDName = !c.IsTerm && IsIDName(c.Name) || !c.IsLabel && c.hasLongIDs(c.Name)
 		n.CodeName = !c.IsTerm && IsCodeName(c.Name)
 	}
