@@ -228,7 +228,7 @@ func places(bad table.BadRows) (rows []int) {
 	return rows
 }
 
-// TestFitEncodingIsStable pins the bytes of a Fit, which nodes of different releases exchange.
+// TestFitEncodingIsStable pins the bytes of a Fit, which caches keep. A change needs another version in fitMagic.
 func TestFitEncodingIsStable(t *testing.T) {
 	d := &data{columns: []string{"y", "x", "c", "at", "price", "id", "w"}}
 	for i := range 300 {
@@ -259,5 +259,5 @@ func TestFitEncodingIsStable(t *testing.T) {
 			sum.Write(encoded)
 		}
 	}
-	same(t, fmt.Sprintf("%.8x", sum.Sum(nil)), "a11bfed35d703e87")
+	same(t, fmt.Sprintf("%.8x", sum.Sum(nil)), "5cbc9ef806bf179f")
 }

@@ -49,7 +49,7 @@ func (c *integerCounts) code(codec *stats.Codec) {
 }
 
 // isLong reports whether a number is in the range of those 64-bit integers that a float64 may round.
-func isLong(x float64) bool { return 1<<53 <= math.Abs(x) && math.Abs(x) <= 1<<64 }
+func isLong(x float64) bool { return 1<<53 < math.Abs(x) && math.Abs(x) <= 1<<64 }
 
 // addDigits is add for such an integer.
 func (c *integerCounts) addDigits(digits []byte, x float64, n int64) {
