@@ -18,7 +18,7 @@ func (d *decoder) defaultAutoLoss(j *Job) {
 	if d.namesLoss(j) {
 		return
 	}
-	has := func(loss string) bool { return d.given("run.stop.metric") && j.StopsByMetricOf(loss) }
+	has := func(loss string) bool { return d.given("run.stop.metric") && j.Run.StopsByMetricOf(loss) }
 	switch {
 	case has("mse"):
 		m.Loss = "mse"
@@ -32,8 +32,8 @@ func (d *decoder) defaultAutoLoss(j *Job) {
 }
 
 // StopsByMetricOf reports whether the job has run.stop, with one of the metrics of a loss.
-func (j *Job) StopsByMetricOf(loss string) bool {
-	return j.Run.Stop != nil && slices.Contains(objective.Of(loss).Metrics, j.Run.Stop.Metric)
+func (r *Run) StopsByMetricOf(loss string) bool {
+	return r.Stop != nil && slices.Contains(objective.Of(loss).Metrics, r.Stop.Metric)
 }
 
 // SetAutoLoss settles the loss of a job that has left it open, and with it the default metric

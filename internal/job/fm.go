@@ -65,8 +65,8 @@ func (*FMOptions) applyDefaults(d *decoder, j *Job) {
 	named, tuned := d.given("optimizer.kind"), regularized || d.tunesOptimizer()
 	if !d.namesLoss(j) {
 		m.OpenLoss = &AutoLossOptions{Squared: j.IsStream() && (tuned || named), Rate: !d.given("optimizer.rate")}
-		m.OpenLoss.Numbers = d.given("run.stop.metric") && j.StopsByMetricOf("squared")
-		if d.given("run.stop.metric") && j.StopsByMetricOf("logistic") {
+		m.OpenLoss.Numbers = d.given("run.stop.metric") && j.Run.StopsByMetricOf("squared")
+		if d.given("run.stop.metric") && j.Run.StopsByMetricOf("logistic") {
 			m.Loss = "logistic" // the metric is checked against this placeholder
 		}
 	}

@@ -74,7 +74,7 @@ func factorLoss(j *job.Job, train *plan.Manifest) (loss, why string) {
 	// Gibbs sampling has no softmax, so it gets the logistic loss, and the check of the labels later rejects more than
 	// two classes. The same holds for a metric such as auc.
 	case classes && (n <= 2 && !train.MoreLabels || j.Optimizer.Samples()),
-		j.StopsByMetricOf("logistic") && !j.StopsByMetricOf("softmax"):
+		j.Run.StopsByMetricOf("logistic") && !j.Run.StopsByMetricOf("softmax"):
 		return "logistic", "the labels are two classes"
 	case classes:
 		return "softmax", fmt.Sprintf("the labels are %d classes", n)
@@ -95,7 +95,7 @@ func factorLoss(j *job.Job, train *plan.Manifest) (loss, why string) {
 // namesClasses reports whether the job has a key or a metric that only classifiers have.
 func namesClasses(j *job.Job) bool {
 	return j.Model.ClassWeight != "" || j.Model.Threshold != nil || j.Data.NegativeRate != 0 ||
-		j.StopsByMetricOf("logistic")
+		j.Run.StopsByMetricOf("logistic")
 }
 
 func areStrings(labels []plan.Label) bool { return len(labels) > 0 && labels[0].Name != "" }

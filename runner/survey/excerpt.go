@@ -64,8 +64,8 @@ func (p Profiler) profileExcerpt(ctx context.Context, source datashard.Source,
 	return s, nil
 }
 
-// lacksFields reports whether jsonl has fields that its excerpt lacks. Any line may bring one, so it looks at all. After
-// an error it returns true, and leaves the message to the profile of all rows.
+// lacksFields reports whether jsonl has fields that its excerpt lacks. Any line may bring one, so it looks at all.
+// After an error it returns true, and leaves the message to the profile of all rows.
 func (p Profiler) lacksFields(ctx context.Context, s *Survey, options datashard.Options) bool {
 	if s.Format != "jsonl" {
 		return false

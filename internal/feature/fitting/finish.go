@@ -83,7 +83,7 @@ func (t *transformBuilder) finish() (*feature.Transform, error) {
 	}
 	t.markBinary()
 	t.Config.Unreadable = sortedKeys(t.fit.Unreadable())
-	t.Config.Unused = t.fit.unusedColumns()
+	t.Config.Unused = t.unusedColumns()
 	t.Config.Rare = t.fit.rare(t.Config.Needs())
 	p.warm.keepReadings(&t.Config)
 	return t.Build(p.paths, p.spec.Inference)

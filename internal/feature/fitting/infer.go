@@ -10,6 +10,7 @@ import (
 	"parley/internal/numeric/stats"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
+	"parley/internal/plan"
 )
 
 // profileMode says whether a Fit profiles a column, and whether as numbers or as datetimes.
@@ -177,7 +178,7 @@ func (f *Fit) categoryStatsOf(column, auto int) coltype.CategoryStats {
 	}
 	c := coltype.Column{Profile: &f.columns.Columns[column], Name: f.plan.names[column]}
 	c.IsTerm = f.plan.spec.Decomposition.mayCountTerm(c.Profile)
-	return c.WithName(f.textsOf(column, &f.features.auto[auto]))
+	return c.WithName(f.columns.textsOf(column, &f.features.auto[auto]))
 }
 
 // Readings returns the type and notation of each column for which the job or the rows so far determine them.
@@ -272,11 +273,11 @@ func (f *Fit) Decisions() (all []coltype.Decision) {
 				n > 0 && slices.Contains(f.plan.spec.Marked, name) {
 				d.Why, d.Doubt = coltype.WhyMarked(name, n, f.columns.stats[i].markers), false
 			}
-			if why := f.whyFound(name); why != "" {
+			if why := f.plan.whyFound(name, f.Findings()); why != "" {
 				d.Why = why
 			}
 			all = append(all, *d)
-		} else if why := f.whyFound(name); why != "" {
+		} else if why := f.plan.whyFound(name, f.Findings()); why != "" {
 			all = append(all, coltype.Decision{Column: name, As: r, Rows: f.rows, Why: why})
 		}
 	}
@@ -284,12 +285,12 @@ func (f *Fit) Decisions() (all []coltype.Decision) {
 }
 
 // whyFound returns what the Findings say about a column, or "".
-func (f *Fit) whyFound(name string) string {
-	if codes := f.plan.config.MissingCodes[name]; codes != nil {
+func (p *Plan) whyFound(name string, found *plan.Findings) string {
+	if codes := p.config.MissingCodes[name]; codes != nil {
 		return whyCodes(name, codes)
 	}
-	if slices.Contains(f.plan.config.Unused, name) {
+	if slices.Contains(p.config.Unused, name) {
 		return "the model of model.init leaves it out"
 	}
-	return f.Findings().Reasons[name]
+	return found.Reasons[name]
 }

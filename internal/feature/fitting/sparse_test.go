@@ -57,10 +57,11 @@ func TestSparseRowsAreCounted(t *testing.T) {
 	f.AddSparse(csr([]float32{1, 1, 2, 0, 1}, map[uint32]float32{3: 1, 5: 2}, map[uint32]float32{999: 1}, map[uint32]float32{998: 1}, nil, map[uint32]float32{7: 1}), &bad,
 		BatchOrigin{Row: 100, File: 2, Line: func(i int) int64 { return int64(i) + 10 }})
 	want := Summary{
-		Rows: 5, Bad: []BadRowCount{{"columns", 1}, {"label", 1}}, Nonzeros: 3, LargestColumn: 7, Largest: &plan.FeatureValue{Value: 2, Column: 5, File: 2, Line: 10},
-		Least:  &plan.Label{Value: 0, File: 2, Line: 13},
-		Labels: []plan.Label{{Value: 0, Rows: 1, File: 2, Line: 13}, {Value: 1, Rows: 2, File: 2, Line: 10}},
-		Faults: []QualityFault{{"data.quality.min_rows", "3 rows are usable, but at least 4 are required"}},
+		Rows: 5, Bad: []BadRowCount{{"columns", 1}, {"label", 1}}, Nonzeros: 3, LargestColumn: 7,
+		Largest: &plan.FeatureValue{Value: 2, Column: 5, File: 2, Line: 10},
+		Least:   &plan.Label{Value: 0, File: 2, Line: 13},
+		Labels:  []plan.Label{{Value: 0, Rows: 1, File: 2, Line: 13}, {Value: 1, Rows: 2, File: 2, Line: 10}},
+		Faults:  []QualityFault{{"data.quality.min_rows", "3 rows are usable, but at least 4 are required"}},
 	}
 	same(t, f.Summary(), want)
 	tr, err := f.Finish()

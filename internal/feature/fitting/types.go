@@ -120,7 +120,7 @@ func (f *Fit) typed() *profile.Typed {
 		c.Reading = p.config.Read[name]
 		if c.IsOpen {
 			a := &f.features.auto[p.auto.Of(name)]
-			c.Texts = f.textsOf(i, a)
+			c.Texts = f.columns.textsOf(i, a)
 			c.IsQuantity = p.isElement(name)
 			c.IsTerm = p.spec.Decomposition.mayCountTerm(c.Profile)
 		}
@@ -136,15 +136,15 @@ func (f *Fit) typed() *profile.Typed {
 func (p *Plan) isElement(name string) bool { return p.config.WholeVector(name) != "" }
 
 // textsOf returns coltype.Column.Texts of an open column. Its dictionary also has a category for the empty cells.
-func (f *Fit) textsOf(column int, a *inferredColumnStats) coltype.CategoryStats {
+func (cf *columnFit) textsOf(column int, a *inferredColumnStats) coltype.CategoryStats {
 	n := a.categoryStats()
-	if empty := f.columns.Columns[column].Missing; empty > 0 && n.Distinct > 0 {
+	if empty := cf.Columns[column].Missing; empty > 0 && n.Distinct > 0 {
 		n.Distinct--
 		n.Recurring -= int64(bit(empty > 1))
 		n.Words -= empty
 		n.Bytes -= empty * int64(len(feature.MissingCategory))
 	}
-	if f.plan.spec.Counted { // these two are weighted by the counts, and the profile is not
+	if cf.plan.spec.Counted { // these two are weighted by the counts, and the profile is not
 		n.Bytes, n.Words = 0, 0
 	}
 	return n
@@ -174,10 +174,10 @@ func (p *Plan) keepNeeded(t *profile.Typed, unused map[string]string, hasText bo
 }
 
 // unusedColumns returns feature.Config.Unused. A constant column is not among them, since later rows may differ.
-func (f *Fit) unusedColumns() []string {
-	names := slices.Clone(f.plan.config.Unused)
-	for name, why := range f.Findings().Reasons {
-		if why != coltype.WhyConstant && f.reading(name) == cell.AsIgnored {
+func (t *transformBuilder) unusedColumns() []string {
+	names := slices.Clone(t.plan.config.Unused)
+	for name, why := range t.fit.Findings().Reasons {
+		if why != coltype.WhyConstant && t.fit.reading(name) == cell.AsIgnored {
 			names = append(names, name)
 		}
 	}

@@ -15,9 +15,8 @@ import (
 	"strings"
 	"unicode"
 
-	"gonum.org/v1/gonum/stat"
-
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 )
 
 const (
@@ -293,7 +292,13 @@ func OneHot(cells []string, value string) []float64 {
 
 // Standardized returns numbers with mean 0 and variance 1. NaN becomes 0, as in training.
 func Standardized(xs []float64) []float64 {
-	mean, variance := stat.PopMeanVariance(slices.DeleteFunc(slices.Clone(xs), math.IsNaN), nil)
+	known := slices.DeleteFunc(slices.Clone(xs), math.IsNaN)
+	if len(known) == 0 || slices.Min(known) == slices.Max(known) { // rounding may give a constant some variance
+		return make([]float64, len(xs))
+	}
+	mean := linalg.Sum(known) / float64(len(known))
+	deviations := buffer.Map(known, func(x float64) float64 { return x - mean })
+	variance := linalg.Dot(deviations, deviations) / float64(len(known))
 	out := make([]float64, len(xs))
 	for i, x := range xs {
 		if !math.IsNaN(x) && variance > 0 {
