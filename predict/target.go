@@ -1,8 +1,10 @@
 package predict
 
 import (
+	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"
+	"parley/internal/numeric/objective"
 	"parley/internal/rows/batch"
 	"parley/method/custom"
 )
@@ -18,9 +20,10 @@ func (s *Scorer) Targets() []*Scorer {
 		for class := range t.Classes {
 			stored.Labels = append(stored.Labels, float32(class))
 		}
-		view := &Scorer{Stored: &stored, Job: s.Job.ForTarget(t.Name), Classes: stored.Classes(), Target: t, whole: s}
+		view := &Scorer{Stored: &stored, Job: job.ForTarget(s.Job, t.Name), Classes: stored.Classes(), Target: t,
+			whole: s}
 		view.quoted = quoteAll(view.Classes)
-		if t.Kind == "softmax" {
+		if t.Loss().Labels == objective.Classes {
 			view.Output = Class
 		}
 		return view

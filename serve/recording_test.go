@@ -177,3 +177,22 @@ func BenchmarkRecord(b *testing.B) {
 		}
 	}
 }
+
+func TestRowsGetTheFieldsOfTheContext(t *testing.T) {
+	s := newTested(t, recordingTo(t.TempDir()))
+	want := s.ask(homes, `{"instances":[{"size":100,"city":"Oslo"},{"size":50,"city":"Oslo"}]}`).Body.String()
+	const context = `,"params":{"context":{"city":"Oslo"}}}`
+	s.expect(200, want, homes, `{"instances":[{"size":100},{"size":50}]`+context)
+	s.expect(200, want, homes, `{"dataframe_split":{"columns":["size"],"data":[[100],[50]]}`+context)
+	s.expect(400, `duplicate field \"city\"`, homes, `{"instances":[{"size":100,"city":"Bergen"}]`+context)
+	s.expect(400, "has no effect", homes, `{"instances":[{"size":100,"city":"Oslo"}],"context":{"city":"Bergen"}}`)
+	lines := s.recordLines()
+	if len(lines) != 6 {
+		t.Fatalf("%d lines", len(lines))
+	}
+	for i, line := range lines {
+		if got, want := string(line["input"]), string(lines[i%2]["input"]); got != want {
+			t.Errorf("line %d has the input %s, want %s", i+1, got, want)
+		}
+	}
+}

@@ -245,7 +245,7 @@ func (j *Job) EvaluatedMetrics() []string {
 	case j.Model.About().Recommends:
 		more = []string{"popularity_ndcg_at_10", "popularity_recall_at_10", "popularity_coverage"}
 	case len(j.Model.Targets) > 0:
-		ofTarget := func(output string) []string { return j.ForTarget(output).EvaluatedMetrics() }
+		ofTarget := func(output string) []string { return ForTarget(j, output).EvaluatedMetrics() }
 		return append([]string{"loss"}, j.Model.targetMetrics(ofTarget)...)
 	case len(loss.Metrics) == 0: // lsi has no metric to stop by, but is measured as nmf is
 		more = []string{"explained"}

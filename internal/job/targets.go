@@ -21,8 +21,8 @@ func (t Target) Loss() objective.Loss { return kind.Of(t.Kind).Loss("") }
 // TargetOutputs returns the outputs of model.targets, sorted.
 func (o *CustomOptions) TargetOutputs() []string { return slices.Sorted(maps.Keys(o.Targets)) }
 
-// ForTarget returns a job of the built-in kind that is measured as an output of this job's model is.
-func (j *Job) ForTarget(output string) *Job {
+// ForTarget returns a job of the built-in kind that is measured as an output of a job's model is.
+func ForTarget(j *Job, output string) *Job {
 	other := *j
 	other.Model = Model{Kind: j.Model.Targets[output].Kind}
 	return &other

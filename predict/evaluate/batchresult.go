@@ -12,6 +12,7 @@ import (
 	"parley/internal/diagnostics/drift"
 	"parley/internal/job"
 	"parley/internal/numeric/metric"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/predict"
 )
@@ -25,7 +26,7 @@ type Interval struct {
 // checkOwnLoss rejects the options that need more of a user's own model than its loss and its targets give.
 func (o *Options) checkOwnLoss(model *predict.Scorer) error {
 	targets := slices.Collect(maps.Values(model.Job.Model.Targets))
-	isLogistic := func(t job.Target) bool { return t.Kind == "logistic" }
+	isLogistic := func(t job.Target) bool { return t.Loss().Labels == objective.TwoClasses }
 	flag, advice := "", "omit it"
 	switch {
 	case len(o.By) > 0 && len(targets) == 0:
@@ -36,7 +37,7 @@ func (o *Options) checkOwnLoss(model *predict.Scorer) error {
 		flag, advice = "--threshold", "it needs one of model.targets of the kind logistic"
 	case o.Unlabeled:
 		flag, advice = "--unlabeled", "give rows with all columns that the loss reads"
-	case o.Predictions != "" && (len(targets) != 1 || targets[0].Kind == "softmax"):
+	case o.Predictions != "" && (len(targets) != 1 || targets[0].Loss().Labels == objective.Classes):
 		flag, advice = "--predictions", "it needs model.targets with a single output of one number"
 	default:
 		return nil

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"parley/internal/numeric/metric"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/predict"
@@ -38,7 +39,7 @@ func newTargetsTask(ctx context.Context, model *predict.Scorer, data []*offline.
 		own := o
 		own.Require = nil
 		own.Against = sameTarget(o.Against, target.Target)
-		if target.Target.Kind != "logistic" {
+		if lossOf(target).Labels != objective.TwoClasses {
 			own.Threshold = nil
 		}
 		e, err := New(ctx, target, data, own)

@@ -58,7 +58,7 @@ func TestEcho(t *testing.T) {
 		{m, "instances", `[[1,"1e5",null,[2,3]]]`, `{"x":1,"city":"1e5","user.age":null,"v.0":2,"v.1":3}`},
 		{m, "inputs", `{"x":[[1],[2]],"id":[12345678901234567890,"b"],"v":[[1,2],[]]}`,
 			`{"x":1,"id":12345678901234567890,"v":[1,2]}` + "\n" + `{"x":2,"id":"b","v":[]}`},
-		{m, "examples", `{"context":{"x":[3]},"examples":[{"id":"a"}]}`, `{"x":3,"id":"a"}`},
+		{m, "examples", `{"context":{"x":[3]},"examples":[{"id":"a"}]}`, `{"id":"a","x":3}`},
 		{m, "split", `{"columns":["x","a\"b",7],"data":[[1 ,{"c":[]},"d"]]}`, `{"x":1,"a\"b":{"c":[]},"7":"d"}`},
 		{m, "csv", "x,city,user.age,v.0,v.1,id\n1e5,1e5,007,,NA,\"1\n\"\"\"",
 			`{"x":1e5,"city":"1e5","user.age":"007","v.0":null,"v.1":"NA","id":"1\n\""}`},
