@@ -350,6 +350,12 @@ func (r *jobRecord) encodeCreate(o *coordinator.CreateRangesOrder) *parleyv1.Cre
 func (r *jobRecord) fillCreate(c *parleyv1.Create) func() {
 	p := r.machine.Plan()
 	addColumns := r.fillColumns(c)
+	var packed *packedManifests
+	continuesUserModel := addColumns != nil && p.Train.Probe != nil
+	if continuesUserModel { // it has no columns, and the manifest has the ids of its tables
+		addColumns = nil
+		packed = r.packedForTraining()
+	}
 	// Ranges that start from a checkpoint, or from the machine's seed, need no initial weights. HasTerms marks an
 	// additive model, and only a user's model has a Probe.
 	hasInitialWeights := (p.Job.Method().HasTerms || p.Train.Probe != nil) &&
@@ -362,7 +368,12 @@ func (r *jobRecord) fillCreate(c *parleyv1.Create) func() {
 			spans := buffer.Map(c.GetRanges(), func(r *parleyv1.Range) param.Span {
 				return p.Ranges[r.GetRange()].Span
 			})
-			c.Seed = rpc.Pack(plan.Seed{Weights: p.Train.Start().Within(spans)})
+			seed := plan.Seed{Weights: p.Train.Start().Within(spans)}
+			if continuesUserModel {
+				manifest, _ := packed.manifests()
+				seed.Earlier = &plan.EarlierSeed{Manifest: manifest}
+			}
+			c.Seed = rpc.Pack(seed)
 		} else if penalty := p.Scaling.Penalty(p.Keys); penalty != nil {
 			c.Penalty = rpc.Pack(penalty)
 		}

@@ -1,6 +1,8 @@
 package feature
 
 import (
+	"bytes"
+	"slices"
 	"sync"
 
 	"parley/internal/linalg/buffer"
@@ -17,6 +19,28 @@ func (d *IDDictionary) prepare() {
 		index.ExpectLookups()
 		return index
 	})
+}
+
+// RowsIn returns, for each row of a table, the row of the same id in an earlier model, or -1. Both must have the table.
+func (t *Transform) RowsIn(earlier *Transform, table string) []int32 {
+	idsOf := func(of *Transform) *dictionary.List {
+		hasTable := func(d IDDictionary) bool { return slices.Contains(d.Tables, table) }
+		return of.def.Dictionaries[slices.IndexFunc(of.def.Dictionaries, hasTable)].Values.list()
+	}
+	ids, known := idsOf(t), idsOf(earlier)
+	rows := append(make([]int32, 0, usermodel.FirstIDRow+ids.Len()), usermodel.PaddingRow, usermodel.UnseenRow)
+	at := 0 // both lists ascend
+	for i := range ids.Len() {
+		for at < known.Len() && bytes.Compare(known.Key(at), ids.Key(i)) < 0 {
+			at++
+		}
+		row := int32(-1)
+		if at < known.Len() && bytes.Equal(known.Key(at), ids.Key(i)) {
+			row = int32(usermodel.FirstIDRow + at)
+		}
+		rows = append(rows, row)
+	}
+	return rows
 }
 
 // IDKeys are the ids of a column of a batch, spelled as those of Events. A missing id is empty.

@@ -226,11 +226,6 @@ func (c *checker) customData(j *Job) {
 				"standardizes; name categorical columns in model.tables", name)
 		}
 	}
-	for _, k := range []struct{ key, path string }{{"model.init", j.Model.Init.Full()}, {"model.start_from", j.Model.StartFrom.Full()}} {
-		if k.path != "" {
-			c.fault(k.key, "model.kind %s has no warm start; let the module load its dense weights from one of model.files", name)
-		}
-	}
 }
 
 func (o *CustomOptions) check(c *checker, j *Job) {

@@ -14,7 +14,6 @@ func TestKeysOfACustomModel(t *testing.T) {
 		"model.command=[./net]":         "cannot be used together with model.torch",
 		"model.tables={item: [a, a]}":   "model.tables.item",
 		"model.timeout=5":               "model.timeout",
-		"model.init=earlier":            "has no warm start",
 		"model.args.mlp.width=3":        "is no name of a Python argument",
 		"model.args.rate=.inf":          "must be a finite number",
 		"data.train=a.svm":              "needs a table with named columns",

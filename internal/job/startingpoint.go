@@ -15,6 +15,8 @@ type StartingPoint struct {
 	Loss    Loss   `json:"loss,omitempty"`
 	Inputs  string `json:"inputs,omitempty"`
 	Classes string `json:"classes,omitempty"`
+	// Shapes is plan.ShapesHash of a user's model.
+	Shapes string `json:"shapes,omitempty"`
 	// TrainedTo is the latest value of data.split.time that it has trained on, or "" if that is unknown.
 	TrainedTo string `json:"trained_to,omitempty"`
 
@@ -32,7 +34,7 @@ type ParameterUse string
 
 // The uses of an earlier model.
 const (
-	// OnServers is for linear models and als, whose ranges begin with the earlier parameters.
+	// OnServers is for linear models, als and users' models, whose ranges begin with the earlier parameters.
 	OnServers ParameterUse = "servers"
 	// InSearch is for an additive model. The trainer that has the sample reads its terms, penalties and parameters.
 	InSearch ParameterUse = "search"

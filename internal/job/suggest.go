@@ -87,8 +87,6 @@ func applies(k *kind.Kind, path string) bool {
 		return k.IDsOnly
 	case path == "model.init":
 		return !k.NoWarmStart
-	case path == "model.start_from":
-		return !k.RunsCode
 	case path == "data.offset":
 		return takesOffset(k)
 	case path == "run.tolerance" || path == "model.l1" || path == "model.gam" || path == "model.interactions":

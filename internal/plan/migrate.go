@@ -8,7 +8,7 @@ import (
 // Seed has the weights that new ranges start from. It lists them, or refers to the model at model.start_from, or names
 // a checkpoint that was written by a solver that this release no longer has.
 type Seed struct {
-	Weights SparseWeights `json:",omitempty"` // if there is neither Earlier nor a Dir
+	Weights SparseWeights `json:",omitempty"` // without a Dir; beside Earlier only for a user's model
 	Earlier *EarlierSeed  `json:",omitempty"`
 
 	Dir      string           // within the checkpoint location
@@ -17,7 +17,7 @@ type Seed struct {
 	Outputs  int              `json:",omitempty"` // of an additive model; 0 for a linear one
 }
 
-// EarlierSeed has the servers read the model at model.start_from.
+// EarlierSeed has the servers read the model at model.start_from, or a user's model at model.init.
 type EarlierSeed struct {
 	// Manifest is the packed manifest of the training data, whose transform names the columns. Large dictionaries are
 	// not in it: a server fetches their parts as trainers do.

@@ -10,6 +10,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/storage/partition"
+	"parley/internal/usermodel"
 )
 
 // This file decides what a job takes from the model at model.start_from (docs/adr/0065-start-from.md). The decisions
@@ -44,6 +45,14 @@ func ClassesHash(values []float32, names []string) string {
 	return NamesHash([]string{fmt.Sprintf("%v %q", values, names)})
 }
 
+// ShapesHash identifies the names and the shapes of the tensors of a user's model. It returns "" if m is nil.
+func ShapesHash(m *usermodel.Module) string {
+	if m == nil {
+		return ""
+	}
+	return NamesHash([]string{fmt.Sprint(m.Shapes())}) // a map is printed in the order of its keys
+}
+
 // SearchRows returns the rows by which the job's settings are chosen. Both fits of data.refit have those of the first.
 func (p *Plan) SearchRows() int64 {
 	if first := p.Job.Refitted; first != nil {
@@ -75,6 +84,8 @@ func (r Reuse) WhyFromScratch() string {
 		return s.Unusable
 	case s.Inputs != r.train.Inputs:
 		return "the features are made of other columns than those of the earlier model"
+	case s.Shapes != ShapesHash(r.job.Model.Module):
+		return "the tensors have other names or shapes than those of the earlier model"
 	case s.Classes != classes:
 		return "the earlier model has other classes"
 	// The linear baseline of a network or an fm has no model.loss, and the job that it stands in for was compared.
@@ -138,7 +149,8 @@ func (r Reuse) Searched() *job.Searched {
 // WhyNotParameters says why a completed job does not start at the earlier parameters, or returns "" if it does.
 //
 // The earlier model has usually trained on most of the job's rows. So only a fit that runs to an optimum may start
-// there, and only if no row judges it: the earlier fit leaves a trace even after many passes.
+// there, and only if no row judges it: the earlier fit leaves a trace even after many passes. A user's model
+// goes on from there in any case, as it would in a daily loop of its own.
 func (r Reuse) WhyNotParameters() string {
 	if why := r.WhyFromScratch(); why != "" {
 		return why
@@ -149,6 +161,8 @@ func (r Reuse) WhyNotParameters() string {
 		return "this kind of model is always trained from its usual start"
 	case j.Data.Holdout > 0 && !r.holdsOutLaterRows():
 		return "the earlier model may have trained on the held-out rows"
+	case j.Model.About().RunsCode && (j.Run.Stop == nil || j.Data.Holdout > 0 || j.Data.Test != nil):
+		return ""
 	case j.Run.Stop != nil:
 		return "run.stop chooses the epochs by validation"
 	case j.Model.About().Recommends:

@@ -10,6 +10,7 @@
 package usermodel
 
 import (
+	"fmt"
 	"math"
 	"slices"
 )
@@ -120,6 +121,19 @@ func Elements(shape []int64) int {
 		n *= int(length)
 	}
 	return n
+}
+
+// Shapes returns the shapes of the tables and tensors by their names in a saved model. Those of tables lack the number of
+// rows, which depends on the data.
+func (m *Module) Shapes() map[string]string {
+	shapes := map[string]string{}
+	for i := range m.Tables {
+		shapes[m.Tables[i].TensorName()] = fmt.Sprintf("[ids %d]", m.Tables[i].Width)
+	}
+	for _, t := range m.Tensors {
+		shapes[t.Name] = fmt.Sprint(t.Shape)
+	}
+	return shapes
 }
 
 // DictionaryOf returns the position in Encoding.Dictionaries of the dictionary of a table, or -1 if there is none.

@@ -109,7 +109,14 @@ func (w *jobRanges) applySeed(m *parleyv1.Create, ranges []*ps.Range) error {
 		return err
 	}
 	if seed.Earlier != nil {
-		return wrap(startFromKey, w.startFromEarlier(m, seed.Earlier, ranges))
+		j, err := job.Decode(m.GetSpec())
+		if err != nil {
+			return err
+		}
+		if j.Model.About().RunsCode {
+			return w.continueUserModel(m, j, &seed, ranges)
+		}
+		return wrap(startFromKey, w.startFromEarlier(m, j, seed.Earlier, ranges))
 	}
 	if seed.Dir == "" {
 		for _, r := range ranges {

@@ -24,11 +24,7 @@ func (w *jobScope) startDir(j *job.Job) (dir string, end func(), err error) {
 
 // startFromEarlier sets new ranges to the parameters of the model at model.start_from. Those that it lacks stay as they
 // are.
-func (w *jobRanges) startFromEarlier(m *parleyv1.Create, seed *plan.EarlierSeed, ranges []*ps.Range) error {
-	j, err := job.Decode(m.GetSpec())
-	if err != nil {
-		return err
-	}
+func (w *jobRanges) startFromEarlier(m *parleyv1.Create, j *job.Job, seed *plan.EarlierSeed, ranges []*ps.Range) error {
 	dir, end, err := w.startDir(j)
 	if err != nil {
 		return err

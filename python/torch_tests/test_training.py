@@ -93,3 +93,16 @@ def test_the_two_tower_example(pytestconfig):
     assert towers > 0.5
     assert 0.05 < popularity < 0.2
     assert "and may like chess-" in printed
+
+
+def test_a_warm_start_needs_the_same_shapes(train):
+    model = {"tables": {"item": "item"}}
+    first = train("Scorer", ratings(300), model=model)
+    same = train("Scorer", ratings(300), model=model | {"init": first.output})
+    assert same.report["metrics"]["train"]["loss"] < first.report["metrics"]["train"]["loss"]
+
+    model["args"] = {"width": 5}
+    with pytest.raises(parley.InputError, match=r"head\.weight has the shape \[1 4\] in that model, and \[1 5\] now"):
+        train("Scorer", ratings(300), model=model | {"init": first.output})
+    wider = train("Scorer", ratings(300), model=model | {"start_from": first.output})
+    assert "other names or shapes" in Path(wider.output, "events.jsonl").read_text()

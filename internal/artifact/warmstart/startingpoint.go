@@ -30,6 +30,7 @@ func StartingPoint(j *job.Job, hooks kind.Hooks, m *artifact.Model,
 	}
 	s := &job.StartingPoint{ModelSHA256: m.SHA256(), Loss: earlier.Model.Loss,
 		Inputs: plan.NamesHash(t.FeatureInputs()), Classes: plan.ClassesHash(m.Labels, m.LabelNames)}
+	s.Shapes = plan.ShapesHash(earlier.Model.Module)
 	e := &EarlierJob{Job: earlier, Report: cmp.Or(report, new(artifact.Report))}
 	offer := offerOf(hooks, e, j)
 	s.Parameters, s.Rank = offer.Parameters, offer.Rank

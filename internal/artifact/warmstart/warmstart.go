@@ -128,7 +128,8 @@ func adopt(m *artifact.Model, j *job.Job) error {
 			return param.Errorf(param.Invalid, "%s was trained with a different %s, so its columns differ: use the same setting, or another model", name, x.key)
 		}
 	}
-	if len(is.Read) == 0 || !migrate.Options(was.Rules).Untyped { // such a model cannot follow data.read
+	// An untyped model cannot follow data.read. A user's model has no columns, and its new code gets today's checks.
+	if (len(is.Read) == 0 || !migrate.Options(was.Rules).Untyped) && !j.Model.About().RunsCode {
 		is.Rules = was.Rules // other rules would give different columns
 	}
 	return checkFeatures(name.String(), was.Features, is.Features)

@@ -92,6 +92,10 @@ func (t *transformBuilder) finishModule() (*feature.Transform, error) {
 	}
 	for i := range t.States {
 		b, moments := &t.States[i], &t.fit.features.listed[i].moments
+		if t.plan.warm.continues(i) {
+			*b = *t.plan.warm.fitted[i]
+			continue
+		}
 		if moments.Present == 0 {
 			return nil, param.Errorf(param.Invalid, "%s: column %s has no numbers in the training rows: remove the feature",
 				t.plan.paths[i], t.Config.Features[i].Column)
@@ -107,13 +111,15 @@ func (t *transformBuilder) finishModule() (*feature.Transform, error) {
 		}
 		var chosen feature.State
 		chooseCategories(&chosen, &t.fit.module.ids[i], 1, max(1, t.plan.spec.MinCount))
-		t.Dictionaries = append(t.Dictionaries, feature.IDDictionary{Tables: tables, Values: chosen.Values,
-			ZeroPads: padsWithZero(t.fit, i)})
+		d := feature.IDDictionary{Tables: tables, Values: chosen.Values, ZeroPads: padsWithZero(t.fit, i)}
+		t.plan.warm.keepIDs(&d)
+		t.Dictionaries = append(t.Dictionaries, d)
 	}
 	t.Config.Read = formatsOf(readings, t.Config.Needs())
 	t.finishTimes()
 	t.Config.Unreadable = sortedKeys(t.fit.Unreadable())
 	t.Config.Rare = t.fit.rare(t.Config.Needs())
+	t.plan.warm.keepReadings(&t.Config)
 	return t.Build(nil, false)
 }
 

@@ -39,6 +39,7 @@ func (c *planCompiler) warmStart() {
 		return
 	}
 	earlier := e.Transform.Definition()
+	c.continueInputs(&earlier.Config)
 	r, w := &c.plan.config, &c.plan.warm
 	listed, paths := r.Features, c.plan.paths
 	free := c.freeColumns()

@@ -70,7 +70,7 @@ var kinds = []Kind{
 		Keys: map[string]string{"torch": Optional, "args": Optional, "command": Optional, "files": Optional,
 			"python": Optional, "tables": Optional, "lengths": Optional, "timeout": Optional, "device": Optional,
 			"precision": Optional, "targets": Optional, "weight_decay": Optional},
-		Batch: 128, Dense: true, LearnsIDs: true, NoWarmStart: true, Metrics: []string{"loss"}}),
+		Batch: 128, Dense: true, LearnsIDs: true, Metrics: []string{"loss"}}),
 }
 
 // linear returns the entry of a linear kind with one output.
