@@ -17,6 +17,7 @@ import (
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
 	"parley/internal/usermodel"
+	"parley/internal/usermodel/message"
 	"parley/internal/usermodel/modelprocess"
 	"parley/trainer"
 )
@@ -153,7 +154,8 @@ func (p *probeBatch) inspect(ctx context.Context, process *modelprocess.Process,
 	}
 	request := p.batch.request(p.module.Encoding, modelprocess.Gradients, probeSeed)
 	request.Tables = p.tables
-	return process.Inspect(ctx, request, j.StepsOnWorker())
+	penalizes := j.Model.WeightDecay > 0 || j.Model.L2 > 0
+	return process.Inspect(ctx, request, message.Inspection{Single: j.StepsOnWorker(), Penalizes: penalizes})
 }
 
 func (p *probeBatch) run(ctx context.Context, process *modelprocess.Process, found *plan.SampleStatistics) (err error) {

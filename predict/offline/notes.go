@@ -156,6 +156,10 @@ func (d *Dataset) Warnings(n Notes) []string {
 		lines = append(lines, fmt.Sprintf("these columns are empty in every row, unlike in the training data, so the "+
 			"predictions do without them: %s: check how the data was exported or joined", strings.Join(names, ", ")))
 	}
+	if names := d.absentArguments(); names != nil {
+		lines = append(lines, fmt.Sprintf("the data lacks these optional columns, which the training data had, so the "+
+			"model's arguments keep their defaults: %s", strings.Join(names, ", ")))
+	}
 	return append(lines, n.ValueWarnings(d.Model, d.set.Transform())...)
 }
 
@@ -169,6 +173,20 @@ func (d *Dataset) fileWarnings() (lines []string) {
 		}
 	}
 	return lines
+}
+
+// absentArguments returns the optional inputs of a user's model that the data lacks, perhaps by a misspelling.
+func (d *Dataset) absentArguments() (names []string) {
+	t := d.set.Transform()
+	if t.Encoding() == nil {
+		return nil
+	}
+	for _, in := range t.Inputs() {
+		if in.HasDefault && !in.Rare && !slices.Contains(d.set.Manifest().Names, in.Name) {
+			names = append(names, cmp.Or(t.WholeVector(in.Name), in.Name))
+		}
+	}
+	return slices.Compact(names)
 }
 
 // emptyInputs returns the features that no row has, unless so many training rows lacked them that this may be chance.

@@ -73,6 +73,9 @@ func codeRows(j *job.Job, m *artifact.Model) [][]string {
 	if len(j.Model.Command) > 0 {
 		rows[0] = []string{"command", strings.Join(j.Model.Command, " ")}
 	}
+	if len(j.Model.Args) > 0 {
+		rows = append(rows, []string{"args", strings.Join(j.Model.EntryPoint()[1:], ", ")})
+	}
 	if j.Model.Python != "" {
 		rows = append(rows, []string{"python", j.Model.Python})
 	}

@@ -63,7 +63,7 @@ def start(seed, tables, batch):
     rows, inputs = renumbered(batch)
     for name in TABLES:
         model.tables[name].load(tables[name][rows[name]])
-    model.answer({"type": "inspect", "single": True}, inputs)
+    model.answer({"type": "inspect", "inspection": {"single": True}}, inputs)
     return model
 
 

@@ -73,10 +73,16 @@ def test_a_module_in_a_package_with_a_dictionary():
     outputs = loaded.module(loaded.encode(new))
     assert outputs["length"].tolist() == [2, 1]
     want = outputs["logits"].detach().numpy()
+    new.drop(columns="boost").to_csv("new.csv", index=False)
+    environment = os.environ | {"PARLEY_PYTHON": sys.executable}
+    command = [os.environ["PARLEY"], "predict", "out", "new.csv", "--allow-exec", "--json"]
+    predicted = subprocess.run(command, env=environment, capture_output=True, text=True, check=True)
+    assert "keep their defaults: boost" in predicted.stderr
+    logits = [json.loads(line)["logits"] for line in predicted.stdout.splitlines()]
+    np.testing.assert_allclose(logits, want + np.array([0, 6.5]), atol=1e-5)
+
     command = [os.environ["PARLEY"], "serve", "m=out", "--allow-exec", "--http", "127.0.0.1:0"]
-    with subprocess.Popen(
-        command, stdout=subprocess.PIPE, env=os.environ | {"PARLEY_PYTHON": sys.executable}
-    ) as server:
+    with subprocess.Popen(command, stdout=subprocess.PIPE, env=environment) as server:
         try:
             url = f"http://{json.loads(server.stdout.readline())['http']}/v1/models/m:predict"
             np.testing.assert_allclose(post(url, new.to_dict("records")), want, atol=1e-5)

@@ -79,8 +79,8 @@ type Header struct {
 	Seed uint64 `json:"seed,omitempty"`
 	Rows int    `json:"rows,omitempty"` // of a batch
 
-	// Single says in Inspect that the job has one worker, which takes the optimizer's steps.
-	Single bool `json:"single,omitempty"`
+	// Inspection is set in Inspect.
+	Inspection *Inspection `json:"inspection,omitempty"`
 
 	// Tables and Columns are those that the job names, in Start.
 	Tables  []string `json:"tables,omitempty"`
@@ -104,6 +104,12 @@ type Header struct {
 	Error  string  `json:"error,omitempty"` // the text of an Error
 	Full   bool    `json:"full,omitempty"`  // its cause is that the GPU has no memory left
 	Arrays []Array `json:"arrays,omitempty"`
+}
+
+// Inspection has the settings of a job on which it depends whether a module trains as in PyTorch.
+type Inspection struct {
+	Single    bool `json:"single"`    // the job has one worker, which takes the optimizer's steps
+	Penalizes bool `json:"penalizes"` // it has model.weight_decay or model.l2
 }
 
 // Torch says where a PyTorch module is defined.

@@ -100,9 +100,9 @@ func (p *Process) Compute(ctx context.Context, r *Request, into *Result) error {
 }
 
 // Inspect has a PyTorch module run a batch under observation. It returns a ModelError if the module would not train as
-// in PyTorch. single says that the job has one worker.
-func (p *Process) Inspect(ctx context.Context, r *Request, single bool) error {
-	header := message.Header{Type: message.Inspect, Rows: r.Rows, Single: single}
+// in PyTorch.
+func (p *Process) Inspect(ctx context.Context, r *Request, job message.Inspection) error {
+	header := message.Header{Type: message.Inspect, Rows: r.Rows, Inspection: &job}
 	return p.exchange(ctx, header, p.bodyOf(r), func(h *message.Header) error {
 		return (&reply{arrays: h.Arrays}).end()
 	})

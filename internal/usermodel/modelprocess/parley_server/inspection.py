@@ -5,6 +5,8 @@ Only the probe of a new job asks for this, so a further rule never locks a saved
 
 from __future__ import annotations
 
+import contextlib
+import sys
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
@@ -34,7 +36,8 @@ TRAINING_HOOKS = (
 def inspect_model(model: Model, header: Header, inputs: dict[str, torch.Tensor]) -> None:
     """Raises UsageError if the model breaks a rule. inputs are those of the probe batch."""
     check_hooks(model.module)
-    check_layers(model.module, header.get("single", False))
+    job = header.get("inspection", {})
+    check_layers(model.module, job.get("single", False))
     for table in model.tables.values():
         if table.refusal:
             raise UsageError(f"model.tables cannot have {table.name}: {table.refusal}")
@@ -45,6 +48,8 @@ def inspect_model(model: Model, header: Header, inputs: dict[str, torch.Tensor])
         )
     names = {name for name, _, _ in slots_of(model.module)}
     run_watched(model, "gradients", inputs)
+    if job.get("penalizes") and not job.get("single"):
+        check_gradients(model)
     before = dict(attributes_of(model.module))
     run_watched(model, "gradients", inputs)
     check_attributes(before, dict(attributes_of(model.module)))
@@ -103,11 +108,28 @@ def check_attributes(first: dict[str, torch.Tensor], second: dict[str, torch.Ten
 
 def run_watched(model: Model, task: str, inputs: dict[str, torch.Tensor]) -> None:
     watcher = Watcher(model, training=task == "gradients")
-    with watcher:
+    with without_compiler(), watcher:
         model.answer({"type": task}, {name: values.clone() for name, values in inputs.items()})
     for dense in model.variables:
         if dense.role == "buffer":
             check_buffer(dense, dense.name in watcher.stale_buffers)
+
+
+def without_compiler() -> Any:
+    """Returns a context in which the layers of torch.compile run as they are written, so that they can be watched."""
+    if "torch._dynamo" in sys.modules and hasattr(torch.compiler, "set_stance"):
+        return torch.compiler.set_stance("force_eager")
+    return contextlib.nullcontext()
+
+
+def check_gradients(model: Model) -> None:
+    """Fails for a matrix without a gradient. PyTorch's optimizers skip it, but the servers would shrink it."""
+    for dense in model.variables:
+        if dense.role == "parameter" and dense.tensor.dim() >= 2 and dense.tensor.grad is None:
+            raise UsageError(
+                f"the parameter {dense.name} gets no gradient, but with several workers model.weight_decay and "
+                "model.l2 would shrink it: freeze it with requires_grad_(False), or set run.workers to 1"
+            )
 
 
 def check_buffer(buffer: Dense, has_view: bool) -> None:

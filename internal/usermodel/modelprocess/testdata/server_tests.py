@@ -299,7 +299,7 @@ class Inspection(unittest.TestCase):
             model = start(make, tables=list(tables))
             for table in model.tables.values():
                 table.load(torch.ones(2, table.description["width"]))
-            model.answer({"type": "inspect"}, {"x": X})
+            model.answer({"type": "inspect", "inspection": {"penalizes": True}}, {"x": X})
 
         return message_of(inspect)
 
@@ -340,6 +340,7 @@ class Inspection(unittest.TestCase):
             ("no error", with_forward(lambda m, h: (setattr(m, "last", h), h)[1])),
             ("the parameter late.weight", with_forward(lambda m, h: (setattr(m, "late", nn.PReLU()), h)[1])),
             ("float64 and changes", with_forward(lambda m, h: h + m.total.add_(0.1).float(), buffers=total)),
+            ("spare.weight gets no gradient", lambda: Base(spare=nn.Linear(1, 1))),
             ("TorchScript", lambda: Base(layer=torch.jit.script(nn.Linear(1, 1)))),
         ]
         for number, (want, make) in enumerate(cases):
