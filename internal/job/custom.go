@@ -126,8 +126,8 @@ func (j *Job) WithModule(m *usermodel.Module, codeSHA256 string) *Job {
 // AllKeys stands in model.tables for all keys of a ModuleDict.
 const AllKeys = "*"
 
-// TableColumns returns model.tables with an entry for each embedding of a ModuleDict. Only Module tells which these are,
-// so without it an entry with AllKeys is left out.
+// TableColumns returns model.tables with an entry for each embedding of a ModuleDict. Only Module tells which these
+// are, so without it an entry with AllKeys is left out.
 func (o *CustomOptions) TableColumns() map[string]ColumnNames {
 	tables := maps.Clone(o.Tables)
 	maps.DeleteFunc(tables, func(_ string, columns ColumnNames) bool { return slices.Contains(columns, AllKeys) })
@@ -144,8 +144,8 @@ func (o *CustomOptions) TableColumns() map[string]ColumnNames {
 	return tables
 }
 
-// resolveCode makes the paths of the model's files absolute, and replaces directories and globs by their files. folder is
-// the directory of the job file, and output that of the job's results.
+// resolveCode makes the paths of the model's files absolute, and replaces directories and globs by their files. folder
+// is the directory of the job file, and output that of the job's results.
 //
 // The program of model.command travels with the job if its path is relative, or is below that directory. A bare name, and
 // any other absolute path, is a program that is installed on the nodes.

@@ -57,7 +57,8 @@ func wantsText(path, value string) bool {
 		}
 		t = typeOfKey(t, key)
 	}
-	if t == argumentType || t == reflect.TypeFor[Start]() || t == reflect.TypeFor[ClassWeight]() || t == lossType && isMap {
+	if t == reflect.TypeFor[Start]() || t == reflect.TypeFor[ClassWeight]() || t == argumentType ||
+		t == lossType && isMap {
 		return false
 	}
 	return t != nil && t.Kind() == reflect.String || t == namesType && !strings.HasPrefix(strings.TrimSpace(value), "[")

@@ -123,8 +123,8 @@ func Elements(shape []int64) int {
 	return n
 }
 
-// Shapes returns the shapes of the tables and tensors by their names in a saved model. Those of tables lack the number of
-// rows, which depends on the data.
+// Shapes returns the shapes of the tables and tensors by their names in a saved model. Those of tables lack the number
+// of rows, which depends on the data.
 func (m *Module) Shapes() map[string]string {
 	shapes := map[string]string{}
 	for i := range m.Tables {

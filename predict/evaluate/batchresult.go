@@ -62,8 +62,8 @@ func (t *batchTask) result(sums *batchSums) (*Result, error) {
 		return nil, param.Errorf(param.Invalid, "no loss can be computed: %s", strings.Join(lines, "; "))
 	}
 	if own.Weight == 0 || len(t.models) > 1 && sums.Difference.Weight == 0 {
-		return nil, param.Errorf(param.Invalid, "the model's loss is NaN in every batch: give rows with labels for all "+
-			"its tasks, or let it return 0 for a mean over no rows")
+		return nil, param.Errorf(param.Invalid, "the model's loss is NaN in every batch: give rows with labels for "+
+			"all its tasks, or let it return 0 for a mean over no rows")
 	}
 	if bounds, ok := intervalOverBatches(own, sums.Batches); ok {
 		r.Intervals = map[string]Interval{"loss": bounds}

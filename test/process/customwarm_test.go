@@ -31,7 +31,8 @@ func (p customPlace) userRows(output string) map[string][]float32 {
 	return rows
 }
 
-// The second day lacks some users and has new ones, so that their rows shift. Its steps are too small to change a weight.
+// The second day lacks some users and has new ones, so that their rows shift. Its steps are too small to change a
+// weight.
 func TestCustomModelStartsWarm(t *testing.T) {
 	p := newCustomPlace(t)
 	p.train("first", "run.epochs=1", "data.features=[{numeric: x}]")

@@ -112,8 +112,8 @@ func (s *paddingStats) fault(in *feature.ModuleInput, lists int64) string {
 		return fmt.Sprintf("column %s has lists that are padded with -1, which would be an ordinary id: remove the "+
 			"padding or pad with 0, and let the model take 0 for padding", in.Name)
 	case s.zero.pads(lists) && s.longest > int64(in.Length):
-		return fmt.Sprintf("column %s has lists that are padded on the right, so their last %d elements would be padding "+
-			"in place of ids: remove the padding, or set model.lengths.%[1]s to %[3]d", in.Name, in.Length, s.longest)
+		return fmt.Sprintf("column %s has lists that are padded on the right, so their last %d elements would be "+
+			"padding in place of ids: remove it, or set model.lengths.%[1]s to %[3]d", in.Name, in.Length, s.longest)
 	}
 	return ""
 }

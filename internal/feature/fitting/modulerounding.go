@@ -42,7 +42,7 @@ func (s *roundingStats) fault(column string) string {
 		return ""
 	}
 	_, exponent := math.Frexp(s.most)
-	return fmt.Sprintf("column %s has large numbers that lie close together, such as %.15g, and float32 would round them "+
-		"to multiples of %g: store them as integers without missing values, subtract an origin from them, or have them "+
-		"standardized with data.features: [{numeric: %[1]s}]", column, s.most, math.Ldexp(1, exponent-24))
+	return fmt.Sprintf("column %s has large numbers that lie close together, such as %.15g, and float32 would "+
+		"round them to multiples of %g: store them as integers without missing values, subtract an origin, or have "+
+		"them standardized with data.features: [{numeric: %[1]s}]", column, s.most, math.Ldexp(1, exponent-24))
 }

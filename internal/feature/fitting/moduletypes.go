@@ -240,7 +240,8 @@ func (m *moduleStats) elementReading(f *Fit, c *feature.InputColumn) cell.Readin
 func (m *moduleStats) settles(readings map[string]cell.Reading) bool {
 	return m.encoder == nil || !slices.ContainsFunc(m.encoder.Columns, func(c feature.InputColumn) bool {
 		r, separator := readings[c.ColumnName].CutSeparator()
-		return separator != c.Separator || r == cell.AsInteger && c.Type != usermodel.Integer && m.inputs[c.InputAt].unlikeInteger ||
+		return separator != c.Separator ||
+			r == cell.AsInteger && c.Type != usermodel.Integer && m.inputs[c.InputAt].unlikeInteger ||
 			r != cell.AsInteger && c.Type == usermodel.Integer
 	})
 }

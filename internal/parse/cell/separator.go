@@ -36,7 +36,8 @@ func (r Reading) CutSeparator() (elements Reading, separator string) {
 	return Reading(rest[1:]), rest[:1]
 }
 
-// ParseSeparated is Parse for a column whose lists have one of Separators, or else none. They may be Python's tuples then.
+// ParseSeparated is Parse for a column whose lists have one of Separators, or else none. They may be Python's tuples
+// then.
 func (l *List) ParseSeparated(text []byte, separator string) (err error) {
 	text = bytes.TrimSpace(text)
 	if separator == "" || len(text) == 0 || LooksLikeList(text) && !bytes.Contains(text, []byte(separator)) ||

@@ -22,7 +22,8 @@ type Copy struct {
 	}
 }
 
-// NewCopy unpacks an archive below tempDir, within directories that have the names of parents. The caller must remove it.
+// NewCopy unpacks an archive below tempDir, within directories that have the names of parents. The caller must remove
+// it.
 func NewCopy(archive []byte, tempDir string, parents []string) (*Copy, error) {
 	c := &Copy{archive: archive, tempDir: tempDir, parents: parents}
 	if _, err := c.Dir(); err != nil {

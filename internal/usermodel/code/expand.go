@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Expand returns the files that an absolute path stands for: those below a directory, or those that a glob matches. In a
-// glob, **/ before the last part stands for any directories. It leaves out hidden files, Python's caches, and the
+// Expand returns the files that an absolute path stands for: those below a directory, or those that a glob matches. In
+// a glob, **/ before the last part stands for any directories. It leaves out hidden files, Python's caches, and the
 // directory skipped, which a job writes to. A path that matches nothing is returned as it is, for Pack to report.
 func Expand(path, skipped string) (files []string) {
 	pattern, name := path, "*"

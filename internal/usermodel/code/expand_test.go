@@ -58,7 +58,8 @@ func TestCopyIsUnpackedAgain(t *testing.T) {
 	var dirs []string
 	for _, removed := range []string{"no such file", "layers.py", ".", "no such file"} {
 		dir, err := c.Dir()
-		if _, gone := os.Stat(filepath.Join(dir, "layers.py")); err != nil || gone != nil || filepath.Base(dir) != "shop" {
+		_, gone := os.Stat(filepath.Join(dir, "layers.py"))
+		if err != nil || gone != nil || filepath.Base(dir) != "shop" {
 			t.Fatalf("the copy is in %s: %v, %v", dir, err, gone)
 		}
 		dirs = append(dirs, dir)

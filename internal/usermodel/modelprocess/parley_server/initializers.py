@@ -87,9 +87,9 @@ class Recorder(TorchDispatchMode):  # type: ignore[misc]
             self.write(result, self.result_of(schema.name, given))
         return result
 
-    def draw_of(self, tensor: object) -> Draw | None:
+    def draw_of(self, tensor: Any) -> Draw | None:
         """Returns the distribution of a tensor, or None if it is unknown."""
-        return self.draws.get(StorageWeakRef(tensor.untyped_storage())) if has_memory(tensor) else None  # type: ignore[attr-defined]
+        return self.draws.get(StorageWeakRef(tensor.untyped_storage())) if has_memory(tensor) else None
 
     def write(self, target: Any, draw: Draw | None) -> None:
         if isinstance(target, (list, tuple)):
@@ -168,8 +168,8 @@ class Recorder(TorchDispatchMode):  # type: ignore[misc]
         return draw.times(number if name == "mul" else 1 / number, self.is_literal(number))
 
 
-def has_memory(value: object) -> bool:
-    return type(value) in (torch.Tensor, torch.nn.Parameter) and value.layout == torch.strided  # type: ignore[attr-defined]
+def has_memory(value: Any) -> bool:
+    return type(value) in (torch.Tensor, torch.nn.Parameter) and value.layout == torch.strided
 
 
 def number_of(value: Any) -> float | None:
