@@ -2,6 +2,7 @@ package job
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"maps"
 	"reflect"
@@ -20,8 +21,8 @@ type Argument string
 
 var argumentType = reflect.TypeFor[Argument]()
 
-// MarshalJSON implements json.Marshaler.
-func (a Argument) MarshalJSON() ([]byte, error) { return []byte(a), nil }
+// MarshalJSON implements json.Marshaler. The zero value is null.
+func (a Argument) MarshalJSON() ([]byte, error) { return []byte(cmp.Or(a, "null")), nil }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (a *Argument) UnmarshalJSON(text []byte) error {

@@ -93,8 +93,8 @@ func (o *CustomOptions) EntryPoint() []string {
 
 // WithoutPaths returns the options that determine the trained model, wherever its files and its interpreter are.
 func (o *CustomOptions) WithoutPaths() CustomOptions {
-	return CustomOptions{Command: o.EntryPoint(), Tables: o.Tables, Lengths: o.Lengths, Targets: o.Targets,
-		Device: o.Device, Precision: o.Precision, CodeSHA256: o.CodeSHA256, Module: o.Module}
+	return CustomOptions{Command: o.EntryPoint(), Args: o.Args, Tables: o.Tables, Lengths: o.Lengths,
+		Targets: o.Targets, Device: o.Device, Precision: o.Precision, CodeSHA256: o.CodeSHA256, Module: o.Module}
 }
 
 // The values of model.device.
