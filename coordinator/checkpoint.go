@@ -147,6 +147,9 @@ func (b *checkpointer) abort(err error) {
 // apply keeps a server's parts of a checkpoint, and has it committed when all are written.
 func (s SnapshotResponse) apply(m *Machine, from *member) {
 	b := m.checkpoints
+	if s.Checkpoint.InMemory() && s.Err != nil {
+		b.keptFailed(s.Checkpoint.Version)
+	}
 	running := m.checkpoints.running
 	if running == nil || running.Checkpoint != s.Checkpoint || running.committing ||
 		!slices.Contains(running.awaited, from.Node) {

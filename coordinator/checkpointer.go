@@ -16,7 +16,7 @@ import (
 
 // Checkpoint names a checkpoint.
 type Checkpoint struct {
-	// Dir is its directory within the checkpoint location.
+	// Dir is its directory within the checkpoint location, or "" for the copy in the servers' memory (kept.go).
 	Dir string
 	// Version is that of all its ranges: the number of rounds that it includes.
 	Version param.Version
@@ -44,6 +44,8 @@ type checkpointer struct {
 
 	// complete has the complete checkpoints, oldest first.
 	complete []Checkpoint
+	// kept is the copy of the best epoch. A job has it even if offReason is set.
+	kept keptCopy
 	// resumedFrom is the version that a resumed job began with, and otherwise 0.
 	resumedFrom param.Version
 	// running is the checkpoint that is being made, or nil.

@@ -72,10 +72,13 @@ func (j *earlyStopping) uncutTarget() param.Round {
 	case p.Job.StopByEvaluation() == nil:
 		return p.Rounds
 	case j.decided:
-		return p.PerEpoch * param.Round(j.best)
+		return j.bestRound()
 	}
 	return p.PerEpoch * param.Round(len(j.scores)+1)
 }
+
+// bestRound returns the round at which the best epoch ends.
+func (j *earlyStopping) bestRound() param.Round { return j.data.plan.PerEpoch * param.Round(j.best) }
 
 // epochs returns how many whole epochs the model has learned at the target.
 func (j *earlyStopping) epochs() int { return int(j.target() / j.data.plan.PerEpoch) }
@@ -111,9 +114,12 @@ func (t *trainingWorkflow) scoreEpoch(sums map[plan.Set]*metric.Summary) {
 	t.ranges.emitValidation(n, set, metrics)
 	t.units.reset() // the units are the pieces of the evaluation that has just ended
 	// The job returns to its best epoch when patience or epochs are used up. A time limit may have it return earlier,
-	// or not at all if the time does not suffice to train up to that epoch again.
+	// or not at all if that epoch has to be trained again and the time does not suffice.
 	returns := t.budget.limitStopping(j.exhausted())
 	if !returns {
+		if j.best == n {
+			t.checkpoints.keep(param.Version(j.bestRound()))
+		}
 		t.workers.unassignAll() // the next epoch begins on the ranges as they are
 		t.enter(Training)
 		return
@@ -131,8 +137,8 @@ func (t *trainingWorkflow) keepBest(why string) {
 		t.startEvaluation()
 		return
 	}
-	// The parameters of the best epoch were not kept. The job rolls back to the last checkpoint that is not beyond it,
-	// or to the start, and trains up to it again.
+	// The ranges roll back to the kept copy of that epoch (kept.go). Without it they roll back to the last checkpoint
+	// that is not beyond it, or to the start, and the job trains up to it again.
 	t.checkpoints.dropAfter(param.Version(t.stopping.target()))
 	t.recovery.rollback()
 	t.recovery.resumedVersion = 0 // training now ends at the best epoch, so recovery must not wait for a later round
@@ -186,7 +192,7 @@ func (j *earlyStopping) restore(scores []Score, v param.Version) {
 func (j *earlyStopping) resume(scores []Score, v param.Version) {
 	p := j.data.plan
 	j.restore(scores, param.Version(p.Rounds))
-	j.decided = j.exhausted() && param.Round(v) <= p.PerEpoch*param.Round(j.best)
+	j.decided = j.exhausted() && param.Round(v) <= j.bestRound()
 	if !j.decided {
 		j.restore(scores, v)
 	}

@@ -65,6 +65,7 @@ type fixture struct {
 	fitted   []RecallResponse       // the files of their fitted data
 	blind    map[param.NodeID]error // what probes meet
 	stuck    error                  // what moves of ranges meet
+	unkept   error                  // what copies of the best epoch meet
 	scoreOf  func(param.Version) float64
 	commits  []CommitCheckpointOrder
 	sent     []Order // all orders, for transcripts
@@ -172,6 +173,8 @@ func (f *fixture) one(id param.NodeID) bool {
 		n.routes = o.Route.Servers
 	case o.Yield != nil:
 		f.Step(f.now, id, MoveRangeResponse{o.Yield.Range, f.stuck})
+	case o.Snapshot != nil && o.Snapshot.InMemory():
+		f.Step(f.now, id, SnapshotResponse{Checkpoint: o.Snapshot.Checkpoint, Err: f.unkept})
 	case o.Snapshot != nil:
 		n.snapshots = append(n.snapshots, o.Snapshot.Checkpoint)
 	case o.Commit != nil:

@@ -60,6 +60,9 @@ type Order struct {
 	Create *CreateRangesOrder
 	// Fence raises the terms of some workers on a server.
 	Fence []Fence
+	// AfterScores accompanies Fence under run.stop, and asks that the scores be persisted first. A coordinator that
+	// lacked the last one would take the next epoch for the one that is still to be validated.
+	AfterScores bool
 	// Ranges accompanies Fence and Snapshot, and lists the node's ranges.
 	Ranges []param.RangeID
 	// Probe has a server test its access to the checkpoint location.
@@ -221,8 +224,8 @@ type PromoteReplicaOrder struct {
 }
 
 // SnapshotOrder asks a server to write its ranges for a checkpoint, each when it is at the
-// version. It may write only what has changed since the last complete checkpoint. The
-// response is SnapshotResponse.
+// version. It may write only what has changed since the last complete checkpoint. If the checkpoint is InMemory,
+// the ranges are at the version, and the server only copies them. The response is SnapshotResponse.
 type SnapshotOrder struct {
 	Checkpoint
 	// Last is the directory of the last complete checkpoint, or "" if there is none.

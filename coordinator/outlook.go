@@ -217,7 +217,7 @@ func (t *trainingWorkflow) stage() string {
 	case t.inTrial():
 		return fmt.Sprintf("tuning hyperparameters: trial %d", len(t.trials.scores)+1)
 	case t.job.Run.Stop != nil && t.stopping.decided && t.phase != Evaluating && t.phase != Saving:
-		return fmt.Sprintf("retraining up to the best epoch, %d", t.stopping.best)
+		return fmt.Sprintf("returning to the best epoch, %d", t.stopping.best)
 	case t.job.Run.Stop != nil && t.stopping.best > 0:
 		return fmt.Sprintf("early stopping: best %s after epoch %d, patience %d",
 			t.job.Run.Stop.Metric, t.stopping.best, t.job.Run.Stop.Patience)

@@ -14,6 +14,7 @@ package coordinator
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"parley/internal/param"
@@ -41,7 +42,13 @@ func (m *Machine) prepareServers() {
 		mayHaveRanges := func(x *member) bool {
 			return m.checkpoints.offReason != "" || x.storage != storageUnknown || x.hadState
 		}
-		m.ranges.create(nodes, m.checkpoints.newest(), mayHaveRanges)
+		// Training ends at the round of the kept copy once early stopping returns to its best epoch.
+		if kept := m.checkpoints.kept; m.hasKept(m.flow.progress().target) {
+			m.ranges.create(slices.Clone(kept.servers), &Checkpoint{Version: kept.version}, mayHaveRanges)
+			return
+		}
+		// placeOn leaves each range on its former server as far as balance allows.
+		m.ranges.create(m.ranges.placeOn(nodes), m.checkpoints.newest(), mayHaveRanges)
 	}
 }
 
@@ -169,6 +176,9 @@ func (c CreateRangesResponse) apply(m *Machine, from *member) {
 	case c.Err == nil:
 		m.ranges.created[from.Node] = true
 		return
+	case m.ranges.from != nil && m.ranges.from.InMemory():
+		m.checkpoints.keptFailed(m.ranges.from.Version)
+		m.logf("restore", from.Node, "the best epoch is trained again: %v", m.errorAt(from.Node, c.Err))
 	case checkpoint == nil, param.KindOf(c.Err) == param.Full: // an older checkpoint would not fit either
 		m.fail(m.errorAt(from.Node, fmt.Errorf("create the parameter ranges: %w", c.Err)))
 		return

@@ -35,6 +35,8 @@ type rangeSet struct {
 	floor param.Term
 	// createSent says that the servers of this era are chosen, and have been told to make their ranges.
 	createSent bool
+	// from is the checkpoint that they make them from, or nil.
+	from *Checkpoint
 	// created has the servers that have made them.
 	created map[param.NodeID]bool
 	// moving is nil while no range moves. Only one moves at a time.
@@ -177,7 +179,7 @@ func (r *rangeSet) newEra(floor param.Term) {
 // unreported is the era of a range whose status has not been reported since it was created.
 const unreported = -1
 
-// create places the ranges on the servers in on, and has them restored from a checkpoint, or initialized if from is
+// create places range i on the server on[i], and has the ranges restored from a checkpoint, or initialized if from is
 // nil. The totals of earlier epochs are kept. told selects the servers that receive the order: it must match those that
 // get ranges, and those that may hold stale ones.
 func (r *rangeSet) create(on []param.NodeID, from *Checkpoint, told func(*member) bool) {
@@ -186,8 +188,8 @@ func (r *rangeSet) create(on []param.NodeID, from *Checkpoint, told func(*member
 	if from != nil && from.Version == 0 && r.job.IsStream() {
 		from = nil
 	}
-	// placeOn leaves each range on its former server as far as balance allows.
-	r.servers = r.placeOn(on)
+	r.servers = on
+	r.from = from
 	r.createSent = true
 	r.created = map[param.NodeID]bool{}
 	r.formerPushed, r.formerPulled = r.transferred()

@@ -22,7 +22,7 @@ func contextOf(t testing.TB, servers ...param.NodeID) *jobContext {
 // epochs that it leaves out stay known.
 func TestRangesHear(t *testing.T) {
 	r := newRangeSet(contextOf(t, "a"), 2)
-	r.create([]param.NodeID{"a"}, &Checkpoint{Version: 3}, isServer)
+	r.create([]param.NodeID{"a", "a"}, &Checkpoint{Version: 3}, isServer)
 	if r.version() != 3 || r.ready() {
 		t.Errorf("version %d, ready %v", r.version(), r.ready())
 	}
@@ -63,7 +63,7 @@ func TestBytesSurviveMovesAndRollbacks(t *testing.T) {
 			t.Errorf("%s: %d pushed and %d pulled, want %d and %d", when, pushed, pulled, want, 2*want)
 		}
 	}
-	r.create(servers[:1], nil, isServer)
+	r.create(r.placeOn(servers[:1]), nil, isServer)
 	report(0, 100)
 	report(1, 100)
 	if !r.balance(servers) {
@@ -77,7 +77,7 @@ func TestBytesSurviveMovesAndRollbacks(t *testing.T) {
 	check("after the move", 230)
 
 	r.newEra(8)
-	r.create(servers, nil, isServer)
+	r.create(r.placeOn(servers), nil, isServer)
 	report(0, 5)
 	check("after a rollback", 235)
 
@@ -88,7 +88,7 @@ func TestBytesSurviveMovesAndRollbacks(t *testing.T) {
 // TestRangesBalance: one range moves at a time, until the load is even.
 func TestRangesBalance(t *testing.T) {
 	r := newRangeSet(contextOf(t, "a", "b"), 4)
-	r.create([]param.NodeID{"a"}, nil, isServer)
+	r.create(r.placeOn([]param.NodeID{"a"}), nil, isServer)
 	r.created["a"] = true
 	moves := 0
 	for r.balance([]param.NodeID{"a", "b"}) {
@@ -117,7 +117,7 @@ func TestRangesFollowOnlyRealSlowness(t *testing.T) {
 	} {
 		r := newRangeSet(contextOf(t, servers...), c.ranges)
 		r.data.plan = &plan.Plan{Keys: 1000}
-		r.create(servers, nil, isServer)
+		r.create(r.placeOn(servers), nil, isServer)
 		r.members.find(r.servers[0]).speed = c.speed
 		if r.balance(servers) != c.moves {
 			t.Errorf("%s: the move is %+v", name, r.moving)

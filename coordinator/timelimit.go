@@ -229,25 +229,19 @@ func (b *timeBudget) secondsToFinish() float64 {
 	return reading + rounds*b.rounds.secondsEach()*float64(rows)/float64(p.TrainRows) + b.secondsToSave()
 }
 
-// limitStopping decides whether early stopping returns to its best epoch now, which means training again from the
-// checkpoint before it. wanted is what it would do without a time limit. If there is no time for the way back, the job
-// keeps its last model. stopping.best is the best epoch, from 1, and stopping.scores has an entry for each epoch so
-// far. The job also returns before it wants to, if this is its last chance.
+// limitStopping decides whether early stopping returns to its best epoch now. wanted is what it would do without a time
+// limit. The job also returns before it wants to, if this is its last chance. Without the kept copy of that epoch, the
+// way back is to train again from the checkpoint before it. If there is no time for that, the job keeps its last model.
+// stopping.scores has an entry for each epoch so far.
 func (b *timeBudget) limitStopping(wanted bool) (returns bool) {
 	j := b.stopping
 	perEpoch := b.data.plan.PerEpoch
-	best := perEpoch * param.Round(j.best)
+	best := j.bestRound()
 	at := perEpoch * param.Round(len(j.scores))
 	if !b.hasTimeLimit() || best == at {
 		return wanted
 	}
-	// repeated is the number of rounds from the last checkpoint before the best epoch up to that epoch.
-	repeated := best
-	for _, c := range b.checkpoints.complete {
-		if param.Round(c.Version) <= best {
-			repeated = best - param.Round(c.Version)
-		}
-	}
+	repeated := b.roundsToRepeat(best)
 	// The pace includes the validations, which are not repeated.
 	training := b.secondsIn(Training)
 	perRound := b.rounds.secondsEach()
@@ -258,15 +252,29 @@ func (b *timeBudget) limitStopping(wanted bool) (returns bool) {
 	// After another epoch there would be no time for the way back.
 	lastChance := spare <= float64(float64(perEpoch)*perRound)+orderDelay
 	switch {
-	case spare < -b.secondsToSave() && wanted: // the way back would use up the margin too
+	case spare < -b.secondsToSave() && wanted && repeated > 0: // the way back would use up the margin too
 		j.timeCut = at
 		return false
 	// A best epoch that is recent may be so by chance, and is not worth a long way back.
-	case spare >= -b.secondsToSave() && !wanted && lastChance && repeated <= 2*(at-best):
+	case !wanted && lastChance && (repeated == 0 || spare >= -b.secondsToSave() && repeated <= 2*(at-best)):
 		j.timeCut = best
 		return true
 	}
 	return wanted
+}
+
+// roundsToRepeat returns how many rounds are trained again after a rollback that is to end at the given round.
+func (b *timeBudget) roundsToRepeat(round param.Round) param.Round {
+	if b.hasKept(round) {
+		return 0
+	}
+	repeated := round
+	for _, c := range b.checkpoints.complete {
+		if param.Round(c.Version) <= round {
+			repeated = round - param.Round(c.Version)
+		}
+	}
+	return repeated
 }
 
 // secondsIn returns the time that the job has spent in a phase under this coordinator. p must be one of workPhases.

@@ -114,14 +114,20 @@ func TestTimeLimitAndRefit(t *testing.T) {
 func TestTimeLimitAndEarlyStopping(t *testing.T) {
 	for _, c := range []struct {
 		best, patience int
+		unkept         error
 		returns        bool
-	}{{5, 1000, true}, {22, 1000, false}, {20, 3, false}} {
+	}{
+		{5, 1000, nil, true}, {22, 1000, nil, true}, {20, 3, nil, true},
+		{5, 1000, errFlaky, true}, {22, 1000, errFlaky, false}, {20, 3, errFlaky, false},
+	} {
 		f := limited(t, "data.holdout=0.1", fmt.Sprintf("run.stop={metric: mse, patience: %d}", c.patience))
+		f.unkept = c.unkept
 		f.scoreOf = func(v param.Version) float64 {
 			return 1 + math.Abs(float64(v)/float64(f.Plan().PerEpoch)-float64(c.best))
 		}
 		r := f.endsBetween(60, 101)
-		if r.Epochs < c.best || (r.Epochs == c.best) != c.returns || r.Overrides == nil {
+		isCut := c.unkept != nil || c.patience == 1000
+		if r.Epochs < c.best || (r.Epochs == c.best) != c.returns || (r.Overrides != nil) != isCut {
 			t.Errorf("%+v: %d epochs, overrides %v", c, r.Epochs, r.Overrides)
 		}
 	}

@@ -118,7 +118,7 @@ func (c *workerSet) sendFences(workers []*worker) {
 		return
 	}
 	for _, node := range c.ranges.nodes() {
-		c.send(node, Order{Fence: fences, Ranges: c.ranges.of(node)})
+		c.send(node, Order{Fence: fences, Ranges: c.ranges.of(node), AfterScores: c.job.StopByEvaluation() != nil})
 	}
 }
 

@@ -94,6 +94,8 @@ func (jd *jobDriver) keepManifestsLocked(r *jobRecord, packed [2][]byte, parts [
 //   - Earlier orders still wait for a write.
 //   - An order is Durable: it is a step of a stream job, which must be replayed exactly after a restart, or it ends the
 //     first fit of data.refit, whose ranges must not be confused with those of the second.
+//   - An order may begin the next epoch of early stopping (AfterScores). It does not wait for a failed write to be
+//     retried, since a full disk would otherwise halt training.
 //   - The job has ended. Nodes then drop their work, which a coordinator that did not know of the end would try to take
 //     over.
 //   - In a Raft group, an order is Binding: it creates, moves, replicates or promotes ranges, and so changes which
@@ -101,6 +103,9 @@ func (jd *jobDriver) keepManifestsLocked(r *jobRecord, packed [2][]byte, parts [
 func (jd *jobDriver) mustPersistFirstLocked(r *jobRecord) bool {
 	if !jd.persists() { // the coordinator has no data directory
 		return false
+	}
+	if !r.written.failed && slices.ContainsFunc(r.orders, func(o coordinator.Order) bool { return o.AfterScores }) {
+		return true
 	}
 	over, _ := r.machine.Ended()
 	// r.written says which parts of the job's state are stored. Its outcome is its report or its fault.

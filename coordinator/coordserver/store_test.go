@@ -55,6 +55,29 @@ func TestWrittenLater(t *testing.T) {
 	}
 }
 
+// An epoch of early stopping waits for the last score to be written, but not for a disk that has failed.
+func TestEpochAwaitsScores(t *testing.T) {
+	config := Config{
+		Node:   "c",
+		Leader: func() (string, bool) { return "", true },
+		Limits: coordinator.DefaultLimits,
+		Dir:    t.TempDir(),
+		Logger: slog.New(slog.DiscardHandler),
+	}
+	s := New(config)
+	id := panics.Must(s.Submit(t.Context(), &parleyv1.SubmitRequest{Spec: testJob(t).Canonical()})).GetJob()
+	driver := s.driver
+	r := driver.jobs.byID[param.JobID(id)]
+	r.orders = []coordinator.Order{{To: "s", AfterScores: true}}
+	if !driver.mustPersistFirstLocked(r) {
+		t.Error("the order does not wait")
+	}
+	s.writer.finishWrite(pendingWrite{record: r, orders: 1}, errors.New("no space left on device"))
+	if len(r.orders) > 0 {
+		t.Error("the order waits for the retry of a failed write")
+	}
+}
+
 // A recovered record starts with a placeholder job, whose hooks it must not keep.
 func TestRecoveredJobHasItsHooks(t *testing.T) {
 	config := Config{Node: "c", Leader: func() (string, bool) { return "", true }, Limits: coordinator.DefaultLimits,

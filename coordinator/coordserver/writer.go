@@ -169,6 +169,8 @@ func (w *storeWriter) finishWrite(p pendingWrite, err error) {
 	// p.outcome is set in the write that stores the job's end.
 	if err == nil || p.outcome != nil && !w.replicated() {
 		w.driver.releaseOrdersLocked(r, p.orders)
+	} else if !w.driver.mustPersistFirstLocked(r) {
+		w.driver.releaseOrdersLocked(r, len(r.orders))
 	}
 }
 

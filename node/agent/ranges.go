@@ -61,7 +61,12 @@ func (w *jobRanges) makeRanges(m *parleyv1.Create) error {
 		return err
 	}
 	var ranges []*ps.Range
-	if m.GetFrom() != nil && len(specs) > 0 {
+	if isInMemory(m.GetFrom()) {
+		ranges, err = w.restoreKept(specs, param.Version(m.GetFrom().GetVersion()))
+		if err != nil {
+			return err
+		}
+	} else if m.GetFrom() != nil && len(specs) > 0 {
 		store, err := w.storage.openStore(m.GetSpec())
 		if err != nil {
 			return err

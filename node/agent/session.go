@@ -308,7 +308,11 @@ func (s *session) order(m *parleyv1.CoordinatorMessage) {
 	case *parleyv1.CoordinatorMessage_Promote:
 		s.enqueue(b.Promote, func(w *jobRunner) { w.ranges.promote(b.Promote) })
 	case *parleyv1.CoordinatorMessage_Snapshot:
-		s.enqueue(b.Snapshot, func(w *jobRunner) { w.storage.snapshot(b.Snapshot) })
+		if isInMemory(b.Snapshot.GetName()) {
+			s.enqueue(b.Snapshot, func(w *jobRunner) { w.ranges.keep(b.Snapshot) })
+		} else {
+			s.enqueue(b.Snapshot, func(w *jobRunner) { w.storage.snapshot(b.Snapshot) })
+		}
 	case *parleyv1.CoordinatorMessage_Commit:
 		s.enqueue(b.Commit, func(w *jobRunner) { w.storage.commit(b.Commit) })
 	case *parleyv1.CoordinatorMessage_Fence:

@@ -15,7 +15,7 @@ import (
 // latest one that it has sent, or nil.
 //
 // Only the coordinator knows the job's plan, so it gets the best sound checkpoint of each plan. Usually there is one. A
-// job with run.stop also gets the earlier ones, since it rolls back to its best epoch.
+// job with run.stop also gets the earlier ones, since it may have to retrain up to its best epoch.
 func (s *Session) SendCheckpoints(ctx context.Context, j *job.Job) (latest *checkpoint.Manifest, err error) {
 	local, remote := checkpoint.Folder(j.Run.Checkpoint.To), s.Checkpoints(j.Uploads.Checkpoints)
 	owner := checkpoint.OwnerOf(j.Public().Canonical())

@@ -44,6 +44,7 @@ type Server struct {
 		eras    map[param.JobID]int                            // the era of the last Create; older ones are rejected
 		passes  map[param.JobID]string                         // the token that requests must have (see Protect)
 		evicted map[param.JobID]error                          // why jobs have lost their ranges here
+		kept    map[param.JobID]keptRanges                     // the copies for early stopping (see Keep)
 		dropped []*hostedRange                                 // dropped replicas that still compute, blocking a stream
 	}
 }
@@ -55,6 +56,7 @@ func New() *Server {
 	s.mu.eras = map[param.JobID]int{}
 	s.mu.passes = map[param.JobID]string{}
 	s.mu.evicted = map[param.JobID]error{}
+	s.mu.kept = map[param.JobID]keptRanges{}
 	return s
 }
 
@@ -178,6 +180,7 @@ func (s *Server) Drop(job param.JobID, reason string) {
 	delete(s.mu.jobs, job)
 	delete(s.mu.eras, job)
 	delete(s.mu.passes, job)
+	delete(s.mu.kept, job)
 	delete(s.mu.evicted, job)
 	s.mu.Unlock()
 	bytes := int64(0)

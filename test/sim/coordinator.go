@@ -170,7 +170,7 @@ func (o *coordinatorNode) observe() {
 
 // mustPersistFirst reports whether the orders wait until the state that led to them is persisted.
 func (o *coordinatorNode) mustPersistFirst() bool {
-	waits := func(x coordinator.Order) bool { return x.Binding() || x.Durable() }
+	waits := func(x coordinator.Order) bool { return x.Binding() || x.Durable() || x.AfterScores }
 	return o.world.config.successors() && (o.bound || slices.ContainsFunc(o.orders, waits))
 }
 

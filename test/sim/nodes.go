@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"parley/coordinator"
-	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/process/panics"
 	"parley/ps"
@@ -148,7 +147,7 @@ func (t *trainerNode) execute(o coordinator.Order) {
 		}
 	case o.Evaluate != nil:
 		for _, u := range o.Evaluate {
-			t.tell(coordinator.EvaluateResponse{Unit: u, Summary: metric.NewSummary(1)})
+			t.tell(coordinator.EvaluateResponse{Unit: u, Summary: t.world.evaluate()})
 		}
 	}
 }

@@ -21,8 +21,9 @@ type serverNode struct {
 	waiting map[ps.PullTicket]func(ps.PullResponse)
 	tickets ps.PullTicket
 	due     *coordinator.Checkpoint
-	wanted  []param.RangeID          // the ranges to write for the checkpoint due
-	parts   map[param.RangeID][]byte // the parts of it that are written
+	wanted  []param.RangeID                // the ranges to write for the checkpoint due
+	parts   map[param.RangeID][]byte       // the parts of it that are written
+	kept    map[param.RangeID]*ps.Snapshot // the copy of the best epoch
 
 	staged     stagedModel
 	publishing *coordinator.StreamOrder
@@ -36,6 +37,7 @@ func (w *World) addServer() {
 	name := param.NodeID(fmt.Sprintf("ps-%d", len(w.hosts)))
 	s := &serverNode{node: &node{world: w, name: name, alive: true}, ranges: map[param.RangeID]*ps.Range{}, waiting: map[ps.PullTicket]func(ps.PullResponse){},
 		followers: map[param.RangeID]*replicaStream{}, copies: map[param.RangeID]*ps.Range{}}
+	s.kept = map[param.RangeID]*ps.Snapshot{}
 	w.hosts = append(w.hosts, name)
 	w.servers[name] = s
 	w.nodes = append(w.nodes, s.node)
@@ -143,6 +145,8 @@ func (s *serverNode) execute(o coordinator.Order) {
 		s.afterReplication(o.Ranges, func() {
 			s.tell(coordinator.FenceResponse{Fences: answer})
 		})
+	case o.Snapshot != nil && o.Snapshot.InMemory():
+		s.keep(o.Snapshot.Checkpoint, o.Ranges)
 	case o.Snapshot != nil:
 		s.snapshot(o.Snapshot.Checkpoint, o.Ranges)
 	case o.Commit != nil:
@@ -168,7 +172,13 @@ func (s *serverNode) create(o *coordinator.CreateRangesOrder) error {
 	s.era = o.Era
 	for _, id := range o.Ranges {
 		r := ps.NewRange(w.spec(id))
-		if o.From != nil {
+		if o.From != nil && o.From.InMemory() {
+			if s.kept[id] == nil || s.kept[id].Version != o.From.Version {
+				return param.Errorf(param.NotOwner, "no copy of range %d", id)
+			}
+			w.Faults.KeptRestored++
+			r = panics.Must(ps.Restore(w.spec(id), s.kept[id]))
+		} else if o.From != nil {
 			part, err := w.readPart(o.From.Dir, id)
 			if err != nil {
 				return err

@@ -38,6 +38,7 @@ type Config struct {
 	// ServerKills is the number of servers that die at random moments; each is replaced a while later. ServerJoins is
 	// the number of additional servers that join, and Drains of those that leave gracefully.
 	ServerKills, ServerJoins, Drains int
+	BestEpoch                        int // the epoch that validates best under run.stop, or 0 if evaluations measure nothing
 	ServerStops                      int // servers cut off from the coordinator for a while, but still serving
 	// KillCopied kills one server while every range has a replica. With OfficeKills, the coordinator dies with it.
 	KillCopied  bool
@@ -113,6 +114,7 @@ type FaultCounts struct {
 	Promoted            int // replicas that have taken the place of ranges
 	Rewinds, Moves      int // rollbacks and range moves that the coordinator has logged
 	Checkpoints         int
+	KeptRestored        int // ranges that were restored from the copy of the best epoch
 	Unwritten           int // parts of checkpoints
 	Stalls, Jumps       int
 	Outages, Unmounts   int

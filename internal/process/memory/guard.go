@@ -2,8 +2,8 @@
 // kill another program in its container.
 //
 // [Measure] says how much memory is free. The [Guard] of a process is asked before large allocations, and watches what
-// grows gradually. When the process is full, it moves cached rows to disk, collects the garbage, and then stops the job
-// that is most likely to be the reason. See docs/adr/0063-jobs-that-share-nodes.md.
+// grows gradually. When the process is full, it moves cached rows to disk, collects the garbage, drops caches, and
+// then stops the job that is most likely to be the reason. See docs/adr/0063-jobs-that-share-nodes.md.
 //
 // All functions and methods are safe for concurrent use.
 package memory
@@ -136,7 +136,8 @@ func (g *Guard) watch(ctx context.Context, group *sync.WaitGroup) {
 		if g.paces {
 			collector.follow(u.Fatal)
 		}
-		if u.untilFatal() <= 0 && u.Used > before { // there is no time left to wait for the collector
+		// There is no time left to wait for the collector, unless there are caches for it to free.
+		if u.untilFatal() <= 0 && u.Used > before && !g.dropCaches() {
 			if f := g.onFatal.Load(); f != nil {
 				(*f)(u.Reading)
 			}
@@ -208,12 +209,15 @@ func (g *Guard) usage() (u Usage, working bool) {
 }
 
 // UsageFor returns the memory of the process. If fewer than so many bytes are free, it first moves cached rows to
-// disk, and collects the garbage.
+// disk and collects the garbage, and then drops the holders' caches.
 func (g *Guard) UsageFor(bytes int64) Usage {
 	g.allowance.Store(0)
 	u, _ := g.usage()
 	if evicted := rowstore.Process.Observe(u.Used+bytes, u.Limit); evicted || u.Free() < bytes {
 		Reclaim()
+		u, _ = g.usage()
+	}
+	if u.Free() < bytes && g.dropCaches() {
 		u, _ = g.usage()
 	}
 	return u
@@ -323,6 +327,9 @@ func (g *Guard) relieve(u Usage) Usage {
 	g.mu.Unlock()
 	if evicted || short {
 		Reclaim()
+		u, _ = g.usage()
+	}
+	if short && u.Free() < u.headroom()/2 && g.dropCaches() { // with more, stopVictim stops nothing
 		u, _ = g.usage()
 	}
 	if short {

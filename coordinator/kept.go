@@ -1,0 +1,52 @@
+package coordinator
+
+// This file tracks the copy of the best epoch that early stopping has the servers keep. It is a checkpoint in their
+// memory, which is ordered and restored like one on disk, and whose Dir is empty.
+//
+// The copy only saves time, so nothing waits for it, and it is neither replicated nor moved with a range. A server
+// refuses or drops it when memory is short. The job then rolls back to an earlier checkpoint, or to the start, and
+// trains up to the best epoch again, which gives the same parameters.
+
+import (
+	"slices"
+
+	"parley/internal/param"
+)
+
+// keptCopy is a copy of all ranges that is not known to be lost. Its zero value stands for none.
+type keptCopy struct {
+	// version is that of the ranges in the copy.
+	version param.Version
+	// servers has, for each range, the node that holds its copy. The range itself may have moved since.
+	servers []param.NodeID
+}
+
+// InMemory reports whether the checkpoint is the copy that the servers keep in memory.
+func (c Checkpoint) InMemory() bool { return c.Dir == "" }
+
+// keep has the servers copy their ranges, which rest at version v, in place of the earlier copy. A server executes its
+// orders in sequence, so the copy precedes the fences that begin the next epoch.
+func (b *checkpointer) keep(v param.Version) {
+	b.kept = keptCopy{version: v, servers: slices.Clone(b.ranges.servers)}
+	order := SnapshotOrder{Checkpoint: Checkpoint{Version: v}}
+	for _, node := range b.ranges.nodes() {
+		b.send(node, Order{Snapshot: &order, Ranges: b.ranges.of(node)})
+	}
+}
+
+// keptFailed forgets the copy of version v, which a server could not make or restore.
+func (b *checkpointer) keptFailed(v param.Version) {
+	if b.kept.version == v {
+		b.kept = keptCopy{}
+	}
+}
+
+// hasKept reports whether the ranges can be restored to a round from the copy.
+func (p *jobParts) hasKept(round param.Round) bool {
+	kept := p.checkpoints.kept
+	if kept.servers == nil || kept.version != param.Version(round) {
+		return false
+	}
+	pool := p.placement.serverPool()
+	return !slices.ContainsFunc(kept.servers, func(node param.NodeID) bool { return !slices.Contains(pool, node) })
+}
