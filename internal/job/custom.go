@@ -179,8 +179,12 @@ func (o *CustomOptions) resolveCode(folder, output string) {
 }
 
 func (*CustomOptions) applyDefaults(d *decoder, j *Job) {
-	if j.Run.Stop != nil && !d.given("run.epochs") {
+	switch {
+	case d.given("run.epochs"):
+	case j.Run.Stop != nil:
 		d.defaultNetworkEpochs(j)
+	default:
+		j.Search = &Search{} // of the epochs alone
 	}
 	j.AutoRounds = !d.givenAny(roundKeys...)
 }

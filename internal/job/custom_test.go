@@ -85,3 +85,19 @@ func TestProgramOfACustomModel(t *testing.T) {
 		}
 	}
 }
+
+func TestCustomModelSearchesOnlyOpenEpochs(t *testing.T) {
+	const text = "{data: {train: a.csv, holdout: 0.1}, model: {kind: custom, torch: model.py:Net}, output: out}"
+	j := parsed(t, text)
+	if j.Search == nil || parsed(t, text, "run.epochs=5").Search != nil || parsed(t, text, "run.stop={}").Search != nil {
+		t.Error("only a job without run.epochs and run.stop is to search")
+	}
+	if _, exact := j.File(); !exact {
+		t.Error("the job's file gives another job")
+	}
+	earlier := parsed(t, text, "run.epochs=5")
+	earlier.Run.Rules = 19
+	if !j.WithDefaultsOf(earlier).SameSettings(earlier) {
+		t.Error("a job that an earlier release has begun is now another job")
+	}
+}

@@ -100,6 +100,10 @@ func (j *Job) WithDefaultsOf(earlier *Job) *Job {
 		former.Search = new(*j.Search)
 		former.Search.Baseline = false
 	}
+	// Up to version 19 of the rules, a user's own model had a fixed number of epochs.
+	if earlier.Run.Rules <= 19 && j.Model.About().RunsCode && earlier.Search == nil {
+		former.Search = nil
+	}
 	if sameEarlier(j.Data.Earlier, earlier.Data.Earlier) {
 		former.Data.Earlier = earlier.Data.Earlier
 	}

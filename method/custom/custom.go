@@ -40,6 +40,14 @@ func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
 	return j, neural.GrowBatch(j, p)
 }
 
+// Search implements choice.Searcher.
+func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
+	return neural.SearchEpochs(p, scores)
+}
+
+// SavedAs implements choice.Searcher. It is never called, since no linear model can stand in for the user's.
+func (Hooks) SavedAs(_ *plan.Plan, j *job.Job) *job.Job { return j }
+
 // Init draws the rows of the tables. Dense tensors start from plan.Probe.Start instead.
 func (Hooks) Init(j *job.Job, _ plan.Layers, _ param.Key) func(values []float32, lo param.Key) {
 	if j.Model.Module == nil {

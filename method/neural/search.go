@@ -15,9 +15,7 @@ import (
 // Search implements choice.Searcher. Each call replays the search from its start with the scores of the finished
 // trials, and returns the first trial that has no score yet, or else the final job.
 func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
-	s := &networkSearch{job: *p.Job, open: *p.Job.Search, rows: p.TrainRows, keys: p.Keys, split: p.Train.Folds, scores: scores}
-	s.job.Search, s.fixedFolds = nil, p.Train.HasFolds()
-	s.job.AutoRounds = false
+	s := newSearch(p, scores)
 	s.hasText = p.Train.Text(p.Job) != nil
 	decisions := s.setSteps()
 	if s.rows > kind.FewNetworkRows {
@@ -96,6 +94,21 @@ type networkSearch struct {
 	hasText    bool
 	fixedFolds bool  // the data determines each row's fold
 	singleRows int64 // the number of rows after expanding counted rows
+}
+
+func newSearch(p *plan.Plan, scores []float64) *networkSearch {
+	s := &networkSearch{
+		job:        *p.Job,
+		open:       *p.Job.Search,
+		rows:       p.TrainRows,
+		keys:       p.Keys,
+		split:      p.Train.Folds,
+		scores:     scores,
+		fixedFolds: p.Train.HasFolds(),
+	}
+	s.job.Search = nil
+	s.job.AutoRounds = false
+	return s
 }
 
 // candidate has the settings in which trials differ, and its result.
@@ -182,7 +195,8 @@ func (s *networkSearch) with(c candidate) *job.Job {
 
 // folds returns the number of folds into which the rows are divided, and how many of them are used for validation.
 func (s *networkSearch) folds() (folds, scored int) {
-	if s.rows <= crossValidatedRows && s.keys <= crossValidatedKeys {
+	// Each trial of a user's own model starts new processes, which takes seconds.
+	if s.rows <= crossValidatedRows && s.keys <= crossValidatedKeys && !s.job.Model.About().RunsCode {
 		return param.Parts, s.split.Validating()
 	}
 	if s.fixedFolds {
@@ -199,7 +213,11 @@ func (s *networkSearch) validationRows() float64 {
 
 // try returns the candidate with its validation loss filled in.
 func (s *networkSearch) try(c candidate) candidate {
-	c.loss = s.score(fmt.Sprintf("%d epochs with l2 %.3g", c.epochs, s.with(c).Model.L2), func(v *job.TrialFold) *job.Job {
+	name := fmt.Sprintf("%d epochs", c.epochs)
+	if !s.job.Model.About().RunsCode {
+		name += fmt.Sprintf(" with l2 %.3g", s.with(c).Model.L2)
+	}
+	c.loss = s.score(name, func(v *job.TrialFold) *job.Job {
 		j := s.with(c)
 		j.Run.Validation = v
 		if s.open.Batch {
@@ -235,7 +253,12 @@ func (s *networkSearch) score(name string, trial func(*job.TrialFold) *job.Job) 
 }
 
 // beats reports whether c's loss is lower than other's by more than the fraction share.
-func (c candidate) beats(other candidate, share float64) bool { return c.loss < other.loss*(1-share) }
+func (c candidate) beats(other candidate, share float64) bool {
+	if other.loss < 0 { // as that of a user's own model may be
+		share = -share
+	}
+	return c.loss < other.loss*(1-share)
+}
 
 // noise returns the relative difference of validation losses that may be due to chance, which falls with the square
 // root of the validation rows.
