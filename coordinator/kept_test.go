@@ -37,7 +37,7 @@ func TestKeptCopy(t *testing.T) {
 				}
 			}
 			if !slices.Equal(kept, []int{1, 3}) || f.Result().Epochs != 3 || (f.ranges.from != nil) != c.restores {
-				t.Errorf("kept the epochs %v, and saved epoch %d, restored from %v", kept, f.Result().Epochs, f.ranges.from)
+				t.Errorf("kept the epochs %v, saved %d, restored from %v", kept, f.Result().Epochs, f.ranges.from)
 			}
 		})
 	}

@@ -242,7 +242,8 @@ func (t *trainingWorkflow) reload(s PersistentState, data jobData) takeoverMode 
 	t.planner.keepRanges(len(s.Servers))
 	t.stopping.restore(s.Scores, param.Version(t.data.plan.Rounds))
 	t.stopping.decided = t.stopping.exhausted() && !t.hasTimeLimit() // a time limit may have had the job go on
-	if t.stopping.best > 0 {                                         // the servers tell if they lack the copy, when they are to restore it
+	// A server that lacks the copy of the best epoch says so when it is to restore it.
+	if t.stopping.best > 0 {
 		t.checkpoints.kept = keptCopy{version: param.Version(t.stopping.bestRound()), servers: slices.Clone(s.Servers)}
 	}
 	return adoptWork

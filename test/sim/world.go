@@ -38,7 +38,7 @@ type Config struct {
 	// ServerKills is the number of servers that die at random moments; each is replaced a while later. ServerJoins is
 	// the number of additional servers that join, and Drains of those that leave gracefully.
 	ServerKills, ServerJoins, Drains int
-	BestEpoch                        int // the epoch that validates best under run.stop, or 0 if evaluations measure nothing
+	BestEpoch                        int // the epoch that validates best under run.stop, or 0
 	ServerStops                      int // servers cut off from the coordinator for a while, but still serving
 	// KillCopied kills one server while every range has a replica. With OfficeKills, the coordinator dies with it.
 	KillCopied  bool

@@ -10,6 +10,7 @@ model:
   device: cuda
   tables: {users: user, items: item}
 run:
+  epochs: 5
   batch: 4096
   checkpoint: {every: 1m, to: "s3://my-bucket/checkpoints/clicks"}
 output: s3://my-bucket/models/clicks
