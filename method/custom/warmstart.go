@@ -15,7 +15,7 @@ import (
 // StartsItself says that the ranges of a warm start get the earlier parameters with their plan.Seed, from a WarmStart.
 func (Hooks) StartsItself(*job.Job) bool { return true }
 
-// Offer implements warmstart.Offerer. Nothing is searched, so only the parameters are of use.
+// Offer implements warmstart.Offerer. A job takes only the parameters.
 func (Hooks) Offer(*warmstart.EarlierJob, *job.Job) warmstart.Offer {
 	return warmstart.Offer{Parameters: job.OnServers}
 }
