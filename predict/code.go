@@ -117,6 +117,9 @@ func (s *Scorer) Close() {
 // with those of other requests, which can change the last digits.
 func (s *Scorer) ScoreRequest(ctx context.Context, dst *Scores, rows *batch.CSR) (err error) {
 	s.reset(dst, rows)
+	if s.Method != nil { // only the rows of forward are joined
+		return s.scoreNamed(ctx, dst, rows)
+	}
 	if err := s.CheckExec(); err != nil {
 		return err
 	}
@@ -127,6 +130,10 @@ func (s *Scorer) ScoreRequest(ctx context.Context, dst *Scores, rows *batch.CSR)
 // scoreNamed sets dst.Named.
 func (s *Scorer) scoreNamed(ctx context.Context, dst *Scores, rows *batch.CSR) (err error) {
 	if err := s.CheckExec(); err != nil {
+		return err
+	}
+	if s.Method != nil {
+		dst.Named, err = s.program.Call(ctx, s.Method, rows)
 		return err
 	}
 	dst.Named, err = s.program.Outputs(ctx, rows)

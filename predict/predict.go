@@ -54,7 +54,7 @@ func (s *Scorer) WithSchema() (*Model, error) {
 		s.Recommender.Prepare()
 		return &Model{Scorer: s, Schema: newRequestSchema(s.Recommender)}, nil
 	}
-	schema, err := newSchema(s.Stored, s.Job)
+	schema, err := newSchema(s)
 	if err != nil {
 		return nil, err
 	}

@@ -41,6 +41,7 @@ type Schema struct {
 	hashBits  int
 	vw        bool
 	hasArrays bool      // see HasArrays
+	excludes  bool      // see addExclude
 	pool      sync.Pool // holds released RowEncoders
 
 	// These are nil unless events is set.
@@ -48,14 +49,21 @@ type Schema struct {
 	requestFields map[string]RequestField // by name
 }
 
-func newSchema(stored *artifact.Model, j *job.Job) (*Schema, error) {
+func newSchema(model *Scorer) (*Schema, error) {
+	stored, j := model.Stored, model.Job
 	s := &Schema{Sparse: true, columns: int(stored.Columns), vw: j.Data.Train.Format == "vw"}
 	var err error
 	if s.transform, err = stored.Transform(); err != nil {
 		return nil, err
 	}
+	if model.Method != nil {
+		s.transform = s.transform.ForMethod(model.Method)
+	}
 	if s.transform != nil {
 		s.Sparse, s.Inputs = s.transform.TakesSparse(), s.transform.Inputs()
+	}
+	if model.isQuery {
+		s.addExclude()
 	}
 	if s.names, err = stored.ColumnNames(); err != nil {
 		return nil, err

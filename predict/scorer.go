@@ -49,6 +49,8 @@ type Scorer struct {
 	Outputs []usermodel.Output
 	// Target is nil unless this is one of the Targets of such a model.
 	Target *Target
+	// Method is nil unless this is a result of ForMethod or Towers.
+	Method *usermodel.Method
 	// OnPrint, unless it is nil, gets each line that the model's code prints, from any goroutine. It must be set before the
 	// Scorer is used.
 	OnPrint func(line string)
@@ -58,6 +60,7 @@ type Scorer struct {
 	whole               *Scorer  // the model that has Target
 	quotedOutputs       []string // the names of Outputs in JSON
 	allowsExec          bool
+	isQuery             bool // this is the first result of Towers
 	model               trainer.Model
 	classifier          models.Classifier  // nil unless each class has a probability
 	transformer         models.Transformer // nil unless Output is Vector

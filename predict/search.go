@@ -10,8 +10,8 @@ import (
 
 // Neighbour is a row that a Search has found, with the cosine similarity of its vector to the query.
 type Neighbour struct {
-	Row    int64   `json:"row"` // from 1, in the order of the corpus
-	Cosine float64 `json:"cosine"`
+	Row    int64   `json:"row"`    // from 1, in the order of the corpus
+	Cosine float64 `json:"cosine"` // or the inner product, for an item of model.retrieval
 }
 
 // Search finds the rows whose vectors have the highest cosine similarity to a query vector.

@@ -154,6 +154,9 @@ func (c *call) answer() error {
 	if c.where != nil && !c.hasOutput(similar) {
 		return errWhereUnused
 	}
+	if c.retrieves() && len(c.outputs) > 1 {
+		return errRetrievesAlone
+	}
 	if turns := c.semaphore(); turns != nil {
 		select {
 		case turns <- struct{}{}:
@@ -188,7 +191,8 @@ func (c *call) semaphore() chan struct{} {
 
 // run scores the rows batch by batch with the call's model version. live is false for a shadow model.
 func (c *call) run(each func(*call, *batch.CSR) error, live bool) error {
-	c.sink.Model, c.sink.Rows, c.each = c.version.Model, c.version.Rows(), each
+	model := c.rowModel()
+	c.sink.Model, c.sink.Rows, c.each = model, model.Rows(), each
 	defer c.sink.Rows.Release()
 	if live && c.hasOutput(similar) {
 		c.sink.Rows.OnIgnored = c.refuseFilterField

@@ -9,6 +9,7 @@ import (
 
 	"parley/datashard/format/jsonl"
 	"parley/internal/rows/batch"
+	"parley/predict"
 	"parley/predict/corpus"
 )
 
@@ -56,8 +57,12 @@ func (s *Server) reportDocuments(m *servedModel, before *corpus.Snapshot) {
 	}
 	log := s.config.Logger.With("model", m.name, "corpus", v.Corpus.String(), "of", now.Documents())
 	if now.Unsearchable > before.Unsearchable {
-		log.Warn("some documents cannot be found, since they are empty or have no term that the model knows: "+
-			"check their field names, or retrain", "documents", now.Unsearchable, "before", before.Unsearchable)
+		why := "they are empty or have no term that the model knows: check their field names, or retrain"
+		if v.Query != nil {
+			why = "their vectors have NaN or Inf: check them for missing values"
+		}
+		log.Warn("some documents cannot be found, since "+why, "documents", now.Unsearchable,
+			"before", before.Unsearchable)
 	}
 	for i, missing := range now.Missing[:min(len(now.Missing), len(before.Missing))] {
 		if missing > before.Missing[i] {
@@ -152,17 +157,20 @@ func (c *call) refuseFilterField(name []byte) {
 	if string(name) == whereParameter {
 		c.sink.Rows.Reject(`%q is not a field of a row: put it among the parameters, beside "top"`, whereParameter)
 	}
+	if c.retrieves() && string(name) == predict.CandidatesField.String() {
+		c.sink.Rows.Reject(`%q is only for an als model: limit the items with the parameter "where"`, name)
+	}
 }
 
 // search returns the documents that are most similar to a row, as JSON.
 func (c *call) search(features *batch.CSR, row int) ([]byte, error) {
-	// Without known terms a row is like no document, although lda gives it a vector.
-	if terms, _, _ := features.Known(row, int(c.version.Stored.Columns)); len(terms) == 0 {
-		return []byte("[]"), nil
-	}
 	ctx, cancel := context.WithDeadline(c.ctx, c.deadline)
 	defer cancel()
-	hits, err := c.version.documents.Search(ctx, c.scores.Vector(row), c.top, c.where)
+	find := c.searchDocuments
+	if c.retrieves() {
+		find = c.searchItems
+	}
+	hits, err := find(ctx, features, row)
 	if ctx.Err() != nil {
 		return nil, c.timeoutError()
 	}
@@ -174,4 +182,12 @@ func (c *call) search(features *batch.CSR, row int) ([]byte, error) {
 		return nil, c.responseTooLarge()
 	}
 	return text, err
+}
+
+func (c *call) searchDocuments(ctx context.Context, features *batch.CSR, row int) ([]corpus.Hit, error) {
+	// Without known terms a row is like no document, although lda gives it a vector.
+	if terms, _, _ := features.Known(row, int(c.version.Stored.Columns)); len(terms) == 0 {
+		return nil, nil
+	}
+	return c.version.documents.Search(ctx, c.scores.Vector(row), c.top, c.where)
 }

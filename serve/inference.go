@@ -109,7 +109,7 @@ func (c *call) addTensorOutputs(id string, wanted []signature) error {
 		}
 		head += `{"name":` + string(appendJSON(nil, t.Name)) + `,"datatype":"` + t.Datatype + `","data":[`
 		var err error
-		if c.version.Output == predict.Named {
+		if c.version.Output == predict.Named && !c.version.searchesItems(s) {
 			err = c.addNamedOutput(t.Name, inTensor, head, tail)
 		} else {
 			err = c.addOutput(s, inTensor, head, tail)
@@ -155,7 +155,7 @@ func (v *version) inputTensors() (tensors []tensor) {
 
 // outputTensors returns the tensors of a signature. Only named outputs have more than one.
 func (v *version) outputTensors(s signature) []tensor {
-	if v.Output == predict.Named {
+	if v.Output == predict.Named && !v.searchesItems(s) {
 		return v.namedTensors()
 	}
 	return []tensor{v.outputTensor(s)}

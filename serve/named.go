@@ -66,7 +66,7 @@ func (v *version) takesIntegers(name string) bool {
 func (c *call) scoreNamed(features *batch.CSR) error {
 	ctx, cancel := context.WithDeadline(c.ctx, c.deadline)
 	defer cancel()
-	err := c.version.ScoreRequest(ctx, &c.scores, features)
+	err := c.sink.Model.ScoreRequest(ctx, &c.scores, features)
 	switch {
 	case err == nil:
 		return c.scores.CheckNamed(features.FirstRow)

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -50,7 +51,9 @@ func (v *version) check(s signature) error {
 	switch {
 	case !slices.Contains(signatures[:], s):
 		return fmt.Errorf("unknown signature or output %.40q: use one of %q", s, v.signatures())
-	case s != prediction && v.Output == predict.Named:
+	case s == similar && v.Job.Model.Retrieval != nil && v.Corpus == nil:
+		return errors.New("the model has no items to search: serve it with --corpus")
+	case s != prediction && v.Output == predict.Named && (s != similar || v.Corpus == nil):
 		return fmt.Errorf("%s does not apply to this %s model, which predicts %s: request the prediction",
 			s, v.Stored.Kind, v.DescribeOutput())
 	case s == recommendations && v.Output != predict.Items:

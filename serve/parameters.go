@@ -93,7 +93,7 @@ func (c *call) checkPlace(name string, value jsonl.Cursor, place string) {
 		c.checkMembers(value, fmt.Sprintf("in %q %s", name, place))
 	case recommends && name == predict.ItemsField.String() && value.Peek() == '[':
 		advice = fmt.Sprintf("to limit the candidates, put %q in each row", predict.CandidatesField)
-	case recommends && predict.IsRuleField(name):
+	case recommends && predict.IsRuleField(name), c.version.Query != nil && name == predict.ExcludeField.String():
 		advice = "put it in each row, or send it as an input tensor"
 	case slices.Contains(signatureNames, name):
 		advice = fmt.Sprintf(`request it with "params": {%q: true}, or in the Open Inference Protocol with `+

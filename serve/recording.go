@@ -70,7 +70,7 @@ func (c *call) beginRecording(id string, began time.Time) {
 	r := &c.recording
 	r.request.Begin(c.server.recorder, &record.Head{Time: began, RequestID: id, InferenceID: c.inferenceID,
 		Model: c.model.name, SHA256: c.version.Stored.SHA256(), Published: c.version.Published})
-	r.inputs.Reset(c.version.Model, c.body)
+	r.inputs.Reset(c.rowModel(), c.body)
 	for len(r.answers) < len(c.outputs) {
 		r.answers = append(r.answers, answers{})
 	}

@@ -54,7 +54,7 @@ func (s *recordedPredictions) bytes() int { return 16*cap(s.classes) + 8*cap(s.n
 // shadow queues a completed call for its model's shadow, and reports whether it was queued. A shadow never delays
 // a request or causes it to be rejected.
 func (s *Server) shadow(c *call) bool {
-	if c.model.shadow == nil {
+	if c.model.shadow == nil || c.retrieves() { // the vectors of two models cannot be compared
 		return false
 	}
 	c.version, c.sink.Model, c.sink.Rows = nil, nil, nil // a call that waits must not keep an old version in memory

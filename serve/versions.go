@@ -39,6 +39,8 @@ type Loaded struct {
 	Published int
 	// Corpus reads the documents that this model searches. It is nil without a corpus.
 	Corpus Corpus
+	// Query reads and scores the rows that search the Corpus of a user's model. It is nil for other models.
+	Query *predict.Model
 }
 
 // version is one loaded version of a model. Versions are numbered from 1 in each process, regardless of

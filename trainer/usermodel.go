@@ -31,17 +31,41 @@ type UserModel interface {
 	Gradients(ctx context.Context, servers ServerClient, b *batch.Block,
 		state, change []float32) (loss float64, err error)
 	// Evaluation reads the dense parameters that the servers have at the end of training, and returns a function that
-	// measures the model with them.
-	Evaluation(ctx context.Context, servers ServerClient) (BatchObserver, error)
+	// measures the model with them. It may scan the training rows.
+	Evaluation(ctx context.Context, servers ServerClient, training RowScanner) (BatchObserver, error)
 }
 
-// BatchObserver adds a prepared block to a summary. It is safe for concurrent use with different summaries.
-type BatchObserver func(ctx context.Context, b *batch.Block, into *metric.Summary) error
+// BatchObserver adds a prepared block of a set to a summary. It is safe for concurrent use with different summaries.
+type BatchObserver func(ctx context.Context, set plan.Set, b *batch.Block, into *metric.Summary) error
+
+// RowScanner calls each with the values of some rows, in the order of the data. They are valid during the call.
+type RowScanner func(each func(values []float32)) error
+
+// trainingRows returns a scanner of all rows that are learned from.
+func (e *evaluator) trainingRows(ctx context.Context) RowScanner {
+	return func(each func([]float32)) error {
+		manifest, loader := e.data.dataOf(plan.SetTrain)
+		var spare batch.RowBuffer
+		for _, s := range manifest.Shards {
+			rows, err := loader.Load(ctx, s.ID, &spare)
+			if err != nil {
+				return fmt.Errorf("load data shard %d: %w", s.ID, err)
+			}
+			keep := e.data.rowFilter(plan.SetTrain, rows)
+			for i := range rows.Rows() {
+				if lo, hi := rows.Offsets[i], rows.Offsets[i+1]; lo < hi && keep(i) {
+					each(rows.Values[lo:hi])
+				}
+			}
+		}
+		return nil
+	}
+}
 
 // evaluateBatches is Host.Evaluate for a UserModel. Such a model gives only the mean loss of a batch, which may depend
 // on the other rows in it. So the rows are evaluated in random batches, as they were trained on.
 func (e *evaluator) evaluateBatches(ctx context.Context, model UserModel, units []plan.Unit) error {
-	observe, err := model.Evaluation(ctx, e.config.Servers)
+	observe, err := model.Evaluation(ctx, e.config.Servers, e.trainingRows(ctx))
 	if err != nil {
 		return err
 	}
@@ -56,7 +80,7 @@ func (e *evaluator) evaluateBatches(ctx context.Context, model UserModel, units 
 				b.Seed = plan.EvaluationSeed(u, batches)
 				batches++
 				model.Prepare(b)
-				e.compute(func() { err = observe(ctx, b, sum) })
+				e.compute(func() { err = observe(ctx, u.Set, b, sum) })
 				return err
 			})
 			if err == nil {

@@ -40,7 +40,9 @@ trainers share the work, and write the same bytes.
 A custom model contains code, which runs only with --allow-exec. With --cluster, the agents need
 that flag too. Its output is always a table, with a column for each output in place of prediction,
 and with --json an object for each row. An array is a list in Parquet, Arrow and jsonl, and the
-columns NAME.0, NAME.1 and so on in csv and tsv.
+columns NAME.0, NAME.1 and so on in csv and tsv. --method calls another method of a PyTorch module
+in place of forward, and needs only the columns that its arguments name. If it returns a single
+array, such as the vectors of items, --out may be an .npy file.
 
 Labels in the input are ignored. Unknown features and unseen categories are ignored and counted.
 Rows without any value are predicted and counted. If PATH is -, rows are read from standard input.
@@ -51,6 +53,7 @@ not found, or the rows cannot be read; 3 cluster unreachable.`,
   parley predict runs/a9a 'new/*.svm.gz' | head
   parley predict runs/prices houses.csv --interval 0.9
   parley predict runs/interest visits.parquet --allow-exec --keep user --out scores.parquet
+  parley predict runs/shop items.parquet --allow-exec --method item_vector --out items.npy
   zcat new.svm.gz | parley predict runs/a9a -
   parley predict runs/churn customers.csv --keep id,day --explain 3 --out scores.parquet
   parley predict runs/churn s3://lake/customers/ --keep id --out s3://lake/scores/ --cluster parley:7700`,
@@ -59,6 +62,8 @@ not found, or the rows cannot be read; 3 cluster unreachable.`,
 	}
 	f.add(c)
 	f.code.add(c)
+	c.Flags().StringVar(&f.Method, "method", "", "write what the method `NAME` of a PyTorch module returns, "+
+		"in place of forward")
 	c.Flags().BoolVar(&f.Probabilities, "probabilities", false, "print the probabilities of all classes instead of the label (softmax, mlp); in a table, add a column for each class")
 	c.Flags().BoolVar(&f.JSON, "json", false, "print one JSON object per line")
 	c.Flags().IntVar(&f.Explain, "explain", 0, "add the `N` features that contribute most to each prediction")

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"os"
 	"path"
@@ -25,9 +24,12 @@ var foreignExtensions = []string{
 	".xlsx", ".xls", ".ods", ".zip", ".tar", ".tgz", ".7z", ".xz", ".lz4",
 }
 
+// writesArrays reports whether the output may be a NumPy array.
+func (f *scoreFlags) writesArrays() bool { return f.Vectors || f.Method != "" }
+
 // formats returns the values of --out-format.
 func (f *scoreFlags) formats() []string {
-	if f.Vectors {
+	if f.writesArrays() {
 		return append(slices.Clip(scoring.TableFormats), scoring.NumPy)
 	}
 	return scoring.TableFormats
@@ -114,7 +116,7 @@ func (f *scoreFlags) namedFormat(name string) (string, error) {
 	}
 	switch extension := path.Ext(name); {
 	case f.Directory:
-	case extension == ".npy" && f.Vectors:
+	case extension == ".npy" && f.writesArrays():
 		return scoring.NumPy, nil
 	case f.Format != "": // the user knows what the file gets
 	case extension == ".npy" || slices.Contains(foreignExtensions, extension):
@@ -143,8 +145,12 @@ func (f *scoreFlags) checkFormat(named string) error {
 	case matrix && f.Directory:
 		return fmt.Errorf("--out %s is a directory, but npy is a single file: give a name that ends in .npy", f.out)
 	case matrix && len(f.rows.Keep) > 0:
-		return errors.New("--keep: an .npy file holds only the vectors, in the order of the input: " +
-			"omit the flag, or write a .parquet file with --vector-column")
+		instead := "a .parquet file"
+		if f.Vectors {
+			instead += " with --vector-column"
+		}
+		return fmt.Errorf("--keep: an .npy file holds only the vectors, in the order of the input: "+
+			"omit the flag, or write %s", instead)
 	}
 	return f.checkCompression()
 }

@@ -79,7 +79,12 @@ func (f *scoreFlags) run(c *cobra.Command, model, data string) error {
 		return exit.With(exit.Usage, err)
 	}
 	f.ForPeople = f.out == "" && terminalWidth() > 0 && !f.JSON && f.Format != "jsonl"
-	err = cmp.Or(f.Check(scorer), f.code.apply(scorer))
+	consent := f.code.apply(scorer)
+	if scorer, err = scorer.ForMethod(c.Context(), f.Method); err != nil {
+		return cmp.Or(consent, err)
+	}
+	f.rows.Method = scorer.Method
+	err = cmp.Or(f.Check(scorer), consent)
 	if err == nil && f.prepare != nil {
 		err = f.prepare(c, scorer)
 	}

@@ -75,7 +75,8 @@ already in use; 4 a model fails --require at the start.`,
   parley serve runs/churn --watch 1m --require 'auc>=0.8' --require-data validation.parquet
   parley serve models/delay --watch 1m --allow-new-fields --record served
   parley serve a9a=runs/a9a news=runs/news --corpus news=articles.jsonl
-  parley serve runs/news --corpus articles --keep id,title,year --watch 10s`,
+  parley serve runs/news --corpus articles --keep id,title,year --watch 10s
+  parley serve runs/shop --corpus items.parquet --keep item --allow-exec`,
 		Args: func(c *cobra.Command, args []string) error {
 			return atLeastOneArg("one or more models")(c, slices.Concat(o.models, args))
 		},
@@ -106,7 +107,8 @@ func (o *serveOptions) register(c *cobra.Command) {
 	completeFlag(c, "model", directories)
 	f.StringArrayVar(&o.shadows, "shadow", nil, "`[NAME=]MODEL` to run as a shadow of model NAME: it receives the same rows, and /metrics reports how the predictions differ")
 	o.data.addLimitFlag(c, "corpus vectors and parsed rows")
-	f.StringArrayVar(&o.corpora, "corpus", nil, "`[NAME=]PATH` of the documents that topic model NAME searches for similar ones")
+	f.StringArrayVar(&o.corpora, "corpus", nil, "`[NAME=]PATH` of the documents that topic model NAME searches for "+
+		"similar ones, or of the items that its model.retrieval ranks")
 	f.StringArrayVar(&o.keep, "keep", nil, "`[NAME=]COLUMNS` of the corpus, separated by commas, "+
 		"that each similar document has and the parameter where may use, such as id,title")
 	encodingFlag(c, &o.encoding)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -28,10 +29,12 @@ import (
 type similarOptions struct {
 	rows   predictRows
 	data   dataOptions
+	code   codeFlags
 	top    int
 	asJSON bool
 
 	queries, queriesFormat string
+	sameRows               bool // the queries are the corpus
 }
 
 func similarCommand() *cobra.Command {
@@ -51,6 +54,10 @@ a table. Each line then has the number of the query, that of the document, and t
 dataset may be CORPUS, and a document then also finds itself. Queries without known terms get no
 lines, and are counted in a warning.
 
+For a PyTorch module with model.retrieval, CORPUS has the items, and --queries has rows with the
+columns of the query method. Items are ranked by the inner product, which --json calls score. A
+column exclude of the queries lists the ids of the items that each must not get.
+
 The vectors of the corpus are cached, so further queries are fast until the model or the corpus changes.
 
 Exit codes: 0 success; 1 the model is corrupt; 2 usage error, model not found, or the corpus or
@@ -58,12 +65,14 @@ query cannot be read.`,
 		Example: `  parley similar runs/news articles.jsonl 'shuttle launch delayed'
   parley similar runs/news articles.jsonl letter.txt --top 3 --keep id,title
   parley similar runs/news articles.jsonl --queries articles.jsonl > neighbors.tsv
+  parley similar runs/shop items.parquet --queries users.parquet --keep item --allow-exec
   echo 'hockey playoffs' | parley similar runs/news articles.jsonl - --json`,
 		Args:              o.checkArgs,
 		ValidArgsFunction: completeArgs(directories, anyFile, anyFile),
 	}
 	rowFlags(c, &o.rows)
 	keepFlag(c, &o.rows)
+	o.code.add(c)
 	o.data.addLimitFlag(c, "corpus vectors and parsed rows")
 	c.Flags().IntVar(&o.top, "top", 10, "number of documents for each query")
 	c.Flags().StringVar(&o.queries, "queries", "", "search for each row of the dataset at `PATH`, or - for standard input")
@@ -99,27 +108,54 @@ func (o *similarOptions) run(c *cobra.Command, args []string) error {
 		return exit.Usagef("%v", err)
 	}
 	o.rows.setPath(c, args[1])
-	if o.queries != "" {
-		return o.runQueries(c, args[0])
+	if err := o.checkQueries(); err != nil {
+		return err
 	}
-	text, err := queryText(args[2], c.InOrStdin())
+	text, err := o.queryText(c, args)
 	if err != nil {
 		return err
 	}
-	return o.withCorpus(c, args[0], func(m *predict.Model, documents *corpus.Corpus) error {
+	scorer, done, err := storage.OpenScorer(c.Context(), args[0])
+	if err != nil {
+		return err
+	}
+	defer done()
+	consent := o.code.apply(scorer)
+	if scorer.Output == predict.Named {
+		return o.runItems(c, scorer, consent)
+	}
+	if err := cmp.Or(explain.RequireTopics(scorer.Stored), consent); err != nil {
+		return err
+	}
+	m, err := scorer.WithSchema()
+	if err != nil {
+		return err
+	}
+	return o.withDocuments(c, scorer, func(documents *corpus.Corpus) error {
+		if o.queries != "" {
+			return o.runQueries(c, m, documents)
+		}
 		return o.search(c.Context(), m, documents, text)
 	})
 }
 
-// similarDocument is a document that was found, with its kept columns.
+// queryText returns the text of QUERY, or "" with --queries.
+func (o *similarOptions) queryText(c *cobra.Command, args []string) (string, error) {
+	if o.queries != "" {
+		return "", nil
+	}
+	return queryText(args[2], c.InOrStdin())
+}
+
+// similarDocument is a document that was found, with its score and its kept columns.
 type similarDocument struct {
-	Query int64 `json:"query,omitempty"` // from 1, with --queries
-	predict.Neighbour
+	Query  int64 `json:"query,omitempty"` // from 1, with --queries
+	Row    int64 `json:"row"`
 	names  []string
 	values []string // as JSON
 }
 
-// MarshalJSON adds the kept columns to the fields of the neighbor.
+// MarshalJSON adds the named values to the fields.
 func (d similarDocument) MarshalJSON() ([]byte, error) {
 	type fields similarDocument // without this method
 	text, err := json.Marshal(fields(d))
@@ -163,25 +199,14 @@ func queryText(query string, in io.Reader) (string, error) {
 	return line, nil
 }
 
-// withCorpus calls f with the model and the corpus.
-func (o *similarOptions) withCorpus(c *cobra.Command, model string, f func(*predict.Model, *corpus.Corpus) error) error {
-	stored, done, err := storage.OpenModel(c.Context(), model)
-	if err != nil {
-		return err
-	}
-	defer done()
-	if err := explain.RequireTopics(stored); err != nil {
-		return err
-	}
-	m, err := predict.New(stored)
-	if err != nil {
-		return err
-	}
+// withDocuments calls f with the corpus, as a model reads it.
+func (o *similarOptions) withDocuments(c *cobra.Command, model *predict.Scorer, f func(*corpus.Corpus) error) error {
+	o.rows.Method = model.Method
 	return withInput(c, &o.rows.Path, &o.rows.store, func() error {
 		return o.rows.read(func(r offline.Reader, in offline.Input) error {
-			documents := &corpus.Corpus{Reader: r, Input: in, Model: m.Scorer, Cache: o.data.Open(false, printWarning)}
+			documents := &corpus.Corpus{Reader: r, Input: in, Model: model, Cache: o.data.Open(false, printWarning)}
 			defer documents.Close()
-			return f(m, documents)
+			return f(documents)
 		})
 	})
 }
@@ -215,9 +240,11 @@ func (o *similarOptions) print(ctx context.Context, out *bufio.Writer, documents
 	case err != nil:
 		return err
 	case o.asJSON:
+		names = append([]string{documents.ScoreField()}, names...)
 		objects := make([]similarDocument, len(found))
 		for i, n := range found {
-			objects[i] = similarDocument{Neighbour: n, names: names, values: kept[i]}
+			score := scoreText(n.Cosine, documents.ScoreField())
+			objects[i] = similarDocument{Row: n.Row, names: names, values: append([]string{score}, kept[i]...)}
 		}
 		for i, query := range matches.Queries {
 			objects[i].Query = query
@@ -230,11 +257,22 @@ func (o *similarOptions) print(ctx context.Context, out *bufio.Writer, documents
 		if err != nil {
 			return err
 		}
-		showSimilar(out, terminalWidth(), matches, o.rows.Keep, kept, captions)
+		names = append([]string{documents.ScoreField()}, names...)
+		showSimilar(out, terminalWidth(), matches, names, kept, captions)
 	default:
 		printSimilar(out, matches, kept)
 	}
 	return out.Flush()
+}
+
+// scoreText returns a score as JSON. That of an item has the digits of a float32.
+func scoreText(score float64, field string) string {
+	var number any = score
+	if field == corpus.ScoreField {
+		number = float32(score)
+	}
+	text, _ := json.Marshal(number) // scores are finite
+	return string(text)
 }
 
 // printSimilar prints tab-separated lines.
@@ -267,9 +305,9 @@ func addPaths(ctx context.Context, documents *corpus.Corpus, rows []int64, names
 	return append(slices.Clip(names), "path"), err
 }
 
-// showSimilar prints a table for a terminal of some width.
+// showSimilar prints a table for a terminal of some width. names are those of the score and of the kept columns.
 func showSimilar(out io.Writer, width int, matches corpus.Matches, names []string, kept, captions [][]string) {
-	rows := [][]string{slices.Concat([]string{"row", "cosine"}, names, []string{"document"})}
+	rows := [][]string{slices.Concat([]string{"row"}, names, []string{"document"})}
 	for i, n := range matches.Found {
 		rows = append(rows, slices.Concat([]string{fmt.Sprint(n.Row), fmt.Sprintf("%.3f", n.Cosine)}, kept[i], captions[i]))
 	}

@@ -20,30 +20,34 @@ import (
 	"parley/predict/offline"
 )
 
-// runQueries is parley similar with --queries.
-func (o *similarOptions) runQueries(c *cobra.Command, model string) error {
-	same := filepath.Clean(o.queries) == filepath.Clean(o.rows.Path.Full())
+// checkQueries checks the flags that concern --queries.
+func (o *similarOptions) checkQueries() error {
+	o.sameRows = o.queries != "" && filepath.Clean(o.queries) == filepath.Clean(o.rows.Path.Full())
 	switch {
-	case o.asJSON && slices.Contains(o.rows.Keep, "query"):
+	case o.queries != "" && o.asJSON && slices.Contains(o.rows.Keep, "query"):
 		return exit.Usagef("--keep: the JSON objects have the field query already: rename that column in the data, or omit --json")
-	case same && o.queriesFormat != "" && o.queriesFormat != o.rows.Format:
+	case o.sameRows && o.queriesFormat != "" && o.queriesFormat != o.rows.Format:
 		return exit.Usagef("--queries-format: the queries are the corpus: use --format")
 	}
-	return o.withCorpus(c, model, func(m *predict.Model, documents *corpus.Corpus) error {
-		if same {
-			return o.searchAll(c.Context(), m, documents, documents)
-		}
-		return withInput(c, (*job.Location)(&o.queries), new(access.StoreRequest), func() error {
-			j, err := m.Stored.MadeBy()
-			if err != nil {
-				return err
-			}
-			in := o.queriesInput(j.Data.Train.RowFormat(), m.Document())
-			queries := &corpus.Corpus{Reader: documents.Reader, Input: in, Model: m.Scorer}
-			queries.Reader.Warn = func(text string) { printWarning("--queries: " + text) }
-			defer queries.Close()
-			return o.searchAll(c.Context(), m, documents, queries)
+	return nil
+}
+
+// runQueries is parley similar with --queries, for a topic model.
+func (o *similarOptions) runQueries(c *cobra.Command, m *predict.Model, documents *corpus.Corpus) error {
+	search := func(queries *corpus.Corpus) error {
+		return o.printAll(c.Context(), documents, m.Document(), func(emit func(corpus.Matches) error) error {
+			return documents.SearchAll(c.Context(), queries, o.top, emit)
 		})
+	}
+	if o.sameRows {
+		return search(documents)
+	}
+	return withInput(c, (*job.Location)(&o.queries), new(access.StoreRequest), func() error {
+		in := o.queriesInput(m.Job.Data.Train.RowFormat(), m.Document())
+		queries := &corpus.Corpus{Reader: documents.Reader, Input: in, Model: m.Scorer}
+		queries.Reader.Warn = func(text string) { printWarning("--queries: " + text) }
+		defer queries.Close()
+		return search(queries)
 	})
 }
 
@@ -68,8 +72,9 @@ func (o *similarOptions) queriesInput(trained, textColumn string) offline.Input 
 	return in
 }
 
-// searchAll prints the matches of all queries, each group as soon as it is known.
-func (o *similarOptions) searchAll(ctx context.Context, m *predict.Model, documents, queries *corpus.Corpus) error {
+// printAll prints the matches of all queries, each group as soon as search passes it on.
+func (o *similarOptions) printAll(ctx context.Context, documents *corpus.Corpus, textColumn string,
+	search func(emit func(corpus.Matches) error) error) error {
 	out, objects := bufio.NewWriter(os.Stdout), 0
 	printObjects := func(found []similarDocument) error {
 		for _, d := range found {
@@ -86,8 +91,8 @@ func (o *similarOptions) searchAll(ctx context.Context, m *predict.Model, docume
 		}
 		return nil
 	}
-	err := documents.SearchAll(ctx, queries, o.top, func(matches corpus.Matches) error {
-		return o.print(ctx, out, documents, matches, m.Document(), printObjects)
+	err := search(func(matches corpus.Matches) error {
+		return o.print(ctx, out, documents, matches, textColumn, printObjects)
 	})
 	if err != nil || !o.asJSON {
 		return err

@@ -23,6 +23,7 @@ type CustomOptions struct {
 	Tables    map[string]ColumnNames `json:"tables,omitempty" jsonschema:"minItems=1,minLength=1" jsonschema_description:"Embedding tables of a custom model that Parley sizes and shards, each with the columns whose ids index it, such as {item: [history, item]}. For a ModuleDict whose keys are columns, give these, or '*' for all."`
 	Lengths   map[string]int         `json:"lengths,omitempty" jsonschema:"minimum=1,maximum=65536" jsonschema_description:"Length of each column of lists, for a custom model: a list keeps its last elements, and is padded on the left with 0."`
 	Targets   map[string]Target      `json:"targets,omitempty" jsonschema_description:"Outputs of a custom model that predict a label, such as {logit: {label: click, kind: logistic}}. Each gets the metrics of its kind."`
+	Retrieval *Retrieval             `json:"retrieval,omitempty" jsonschema_description:"Two methods of a PyTorch module that return a vector for each row, such as {query: user_vector, item: item_vector}. Items are ranked by the inner product, for recall_at_10 and for parley serve --corpus."`
 	Timeout   string                 `json:"timeout,omitempty" affects:"placement" jsonschema:"minLength=1" jsonschema_description:"Time after which the process of a custom model is taken to hang on a batch, such as 5m; 1m by default."`
 	Device    string                 `json:"device,omitempty" jsonschema:"enum=cpu,enum=cuda" jsonschema_description:"Where a PyTorch module trains: cpu (the default), or cuda for an NVIDIA GPU. With cuda, run.workers is 1 by default."`
 	Precision string                 `json:"precision,omitempty" jsonschema:"enum=float32,enum=tf32,enum=bf16" jsonschema_description:"Precision of a PyTorch module's matrix products in training: float32 (the default), tf32 on a GPU, or bf16 by autocast. Parameters and predictions stay float32."`
@@ -94,7 +95,8 @@ func (o *CustomOptions) EntryPoint() []string {
 // WithoutPaths returns the options that determine the trained model, wherever its files and its interpreter are.
 func (o *CustomOptions) WithoutPaths() CustomOptions {
 	return CustomOptions{Command: o.EntryPoint(), Args: o.Args, Tables: o.Tables, Lengths: o.Lengths,
-		Targets: o.Targets, Device: o.Device, Precision: o.Precision, CodeSHA256: o.CodeSHA256, Module: o.Module}
+		Targets: o.Targets, Retrieval: o.Retrieval, Device: o.Device, Precision: o.Precision,
+		CodeSHA256: o.CodeSHA256, Module: o.Module}
 }
 
 // The values of model.device.
@@ -236,6 +238,7 @@ func (o *CustomOptions) check(c *checker, j *Job) {
 	o.checkProgram(c)
 	o.checkArguments(c)
 	o.checkDevice(c)
+	o.checkRetrieval(c)
 	for _, table := range slices.Sorted(maps.Keys(o.Tables)) {
 		c.distinct(join("model.tables", printable(table)), o.Tables[table])
 	}

@@ -94,6 +94,9 @@ func (m *Model) RowLoss() objective.Loss {
 		ofLoss := func(output string) []string { return m.Targets[output].Loss().Metrics }
 		loss.Metrics = slices.Concat(loss.Metrics, m.targetMetrics(ofLoss))
 	}
+	if m.Retrieval != nil {
+		loss.Metrics = slices.Concat(loss.Metrics, m.Retrieval.Metrics())
+	}
 	return loss
 }
 

@@ -190,7 +190,7 @@ func (j *Job) CheckRequirements() error {
 func (j *Job) checkMeasure(name string) error {
 	metrics := j.Model.RowLoss().Metrics
 	if !j.IsStream() {
-		metrics = j.EvaluatedMetrics()
+		metrics = append(j.EvaluatedMetrics(), j.Model.Retrieval.Metrics()...)
 	}
 	metric, bound, isDifference := require.CutDifference(name)
 	_, isDrift := require.CutDrift(name)
@@ -247,6 +247,8 @@ func (j *Job) EvaluatedMetrics() []string {
 	case len(j.Model.Targets) > 0:
 		ofTarget := func(output string) []string { return ForTarget(j, output).EvaluatedMetrics() }
 		return append([]string{"loss"}, j.Model.targetMetrics(ofTarget)...)
+	case j.Model.Retrieval != nil:
+		return []string{"loss"}
 	case len(loss.Metrics) == 0: // lsi has no metric to stop by, but is measured as nmf is
 		more = []string{"explained"}
 	case loss.Ranks:

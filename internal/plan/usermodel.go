@@ -19,6 +19,8 @@ type Program struct {
 // Probe is what the trainer of the unit SetSample has found by running the probe batch.
 type Probe struct {
 	Outputs []usermodel.Output
+	// Retrieval is nil without model.retrieval.
+	Retrieval *usermodel.Retrieval `json:",omitempty"`
 	// Digest is a hash of the batch's loss and gradients, which every other model process must reproduce. It is empty if
 	// not even the first one does. Runtime names the library and the instruction set that have computed it.
 	Digest, Runtime string
@@ -33,6 +35,7 @@ func (m *Manifest) Module() *usermodel.Module {
 	module.Encoding = m.Encoding
 	if m.Probe != nil {
 		module.Outputs = m.Probe.Outputs
+		module.Retrieval = m.Probe.Retrieval
 	}
 	return &module
 }

@@ -27,6 +27,8 @@ type Module struct {
 	Encoding *Encoding `json:"encoding,omitempty"`
 	// Outputs are what the model predicts for each row. They are nil until the probe batch has run.
 	Outputs []Output `json:"outputs,omitempty"`
+	// Retrieval is nil without model.retrieval, and until the probe batch has run.
+	Retrieval *Retrieval `json:"retrieval,omitempty"`
 }
 
 // Argument is a column that a function of the model names.

@@ -27,6 +27,8 @@ type Learner struct {
 	keys   *keyMap
 	probe  *probeBatch
 
+	catalog catalogCache
+
 	frozen struct {
 		sync.Mutex // held while they are read
 		set        *tensorSet
@@ -255,7 +257,8 @@ func (l *Learner) readDense(ctx context.Context, servers trainer.ServerClient, v
 }
 
 // Evaluation implements trainer.UserModel.
-func (l *Learner) Evaluation(ctx context.Context, servers trainer.ServerClient) (trainer.BatchObserver, error) {
+func (l *Learner) Evaluation(ctx context.Context, servers trainer.ServerClient,
+	training trainer.RowScanner) (trainer.BatchObserver, error) {
 	targets, err := Targets(l.plan.Job, l.module.Outputs)
 	if err != nil {
 		return nil, err
@@ -275,8 +278,12 @@ func (l *Learner) Evaluation(ctx context.Context, servers trainer.ServerClient) 
 		}
 	}
 	l.runner.trained.Store(true)
-	return func(ctx context.Context, b *batch.Block, into *metric.Summary) error {
+	ranker := l.newRanker(ctx, servers, set, targets, training)
+	return func(ctx context.Context, of plan.Set, b *batch.Block, into *metric.Summary) error {
 		result, err := l.evaluate(ctx, servers, set, b)
+		if err == nil && ranker != nil && of != plan.SetTrain {
+			err = ranker.observe(into, b)
+		}
 		if err != nil {
 			return err
 		}

@@ -139,7 +139,11 @@ func (r *Runner) Probe(ctx context.Context, j *job.Job, train *plan.Manifest, ro
 		if err := p.inspect(ctx, process, j); err != nil {
 			return err
 		}
-		return p.run(ctx, process, &found)
+		if err := p.run(ctx, process, &found); err != nil {
+			return err
+		}
+		found.Probe.Retrieval, err = p.retrieval(ctx, process, j.Model.Retrieval)
+		return err
 	})
 	if err != nil {
 		return found, err
@@ -264,16 +268,7 @@ func (p *probeBatch) rowOutputs(ctx context.Context, process *modelprocess.Proce
 	if err != nil {
 		return nil, err
 	}
-	var byRow []usermodel.Output
-	for _, o := range outputs {
-		isByRow := func(other modelprocess.Output) bool {
-			return other.Name == o.Name && len(o.Shape) > 0 && o.Shape[0] == int64(p.batch.rows) &&
-				slices.Equal(other.Shape, slices.Concat([]int64{int64(longer.rows)}, o.Shape[1:]))
-		}
-		if slices.ContainsFunc(others, isByRow) && len(o.Values) > 0 {
-			byRow = append(byRow, usermodel.Output{Name: o.Name, Shape: slices.Clone(o.Shape[1:])})
-		}
-	}
+	byRow := outputsByRow(outputs, others, p.batch.rows)
 	if byRow == nil {
 		return nil, param.Errorf(param.Invalid, "the model has no output with a value for each row, so it could not predict: "+
 			"let forward return one whose first dimension is the batch, such as {\"score\": score}")

@@ -39,6 +39,7 @@ func programOf(j *job.Job) modelprocess.Program {
 	p.Precision = m.Precision
 	p.Parents = len(parentsOf(j))
 	p.Read = numberColumns(j)
+	p.Methods = m.Retrieval.Methods()
 	p.Earlier = isEarlier(j)
 	p.Args = map[string]json.RawMessage{}
 	for name, value := range m.Args {

@@ -34,6 +34,7 @@ const leastBatch = 256
 type Saved struct {
 	job     *job.Job
 	module  *usermodel.Module
+	forward *usermodel.Method
 	keys    *keyMap
 	archive []byte
 	print   func(line string)
@@ -57,6 +58,7 @@ func Open(stored *artifact.Model, j *job.Job, print func(line string)) (_ *Saved
 		return nil, param.Errorf(param.Corrupt, "%s: the model's job does not match its tensors: copy the model again", stored.Dir())
 	}
 	s := &Saved{job: onThisMachine(j), module: module, keys: newKeyMap(module), print: print, dense: new(tensorSet)}
+	s.forward = module.Forward()
 	s.joiner = &joiner{module: module, most: runtime.GOMAXPROCS(0), compute: s.Outputs, dependent: s.reportDependence}
 	if s.archive, err = stored.Read(artifact.CodeFile); err != nil {
 		return nil, err
@@ -158,26 +160,7 @@ func (s *Saved) Close() {
 
 // Outputs returns the values of each of Module.Outputs for some rows, row by row. Those of bad rows are 0.
 func (s *Saved) Outputs(ctx context.Context, rows *batch.CSR) ([][]float32, error) {
-	outputs := buffer.Map(s.module.Outputs, func(o usermodel.Output) []float32 {
-		return make([]float32, rows.Rows()*usermodel.Elements(o.Shape))
-	})
-	for some := range slices.Chunk(goodRows(rows), max(leastBatch, s.job.Run.Batch)) {
-		b, request, err := s.request(rows, some, modelprocess.Outputs, predictionSeed)
-		if err != nil {
-			return nil, err
-		}
-		var result modelprocess.Result
-		err = s.use(ctx, func(p *modelprocess.Process, has *processState) error {
-			return has.computeWith(ctx, p, s.dense, request, &result)
-		})
-		for i := 0; i < len(outputs) && err == nil; i++ {
-			err = scatterOutput(outputs[i], some, &s.module.Outputs[i], result.Outputs, b.rows)
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	return outputs, nil
+	return s.Call(ctx, s.forward, rows)
 }
 
 // JoinedOutputs is Outputs for good rows, which may share their batch with those of concurrent calls.
@@ -195,7 +178,8 @@ func (s *Saved) reportDependence() {
 func scatterOutput(dst []float32, rows []int, want *usermodel.Output, got []modelprocess.Output, batchRows int) error {
 	at := slices.IndexFunc(got, func(o modelprocess.Output) bool { return o.Name == want.Name })
 	if at < 0 {
-		return param.Errorf(param.Invalid, "the model has not returned its output %s: let forward always return the same outputs", want.Name)
+		return param.Errorf(param.Invalid, "the model has not returned its output %s: "+
+			"let it always return the same outputs", want.Name)
 	}
 	if shape := slices.Concat([]int64{int64(batchRows)}, want.Shape); !slices.Equal(got[at].Shape, shape) {
 		return param.Errorf(param.Invalid, "the model's output %s has the shape %v, not %v: give it the same shape for every row",
@@ -220,8 +204,10 @@ func (s *Saved) Loss(ctx context.Context, rows *batch.CSR, seed uint64) (loss Ba
 	if len(good) == 0 {
 		return loss, param.Errorf(param.Invalid, "there are no usable rows")
 	}
-	b, request, err := s.request(rows, good, modelprocess.Loss, seed)
-	if err != nil {
+	b := new(modelBatch)
+	b.set(s.module.Encoding, rows.Values, startsOf(rows, good))
+	request := b.request(s.module.Encoding, modelprocess.Loss, seed)
+	if err := s.readTables(request, b); err != nil {
 		return loss, err
 	}
 	err = s.use(ctx, func(p *modelprocess.Process, has *processState) error {
@@ -242,19 +228,20 @@ func goodRows(rows *batch.CSR) (good []int) {
 	return good
 }
 
-// request returns the batch of some of the rows, and a request for it with its rows of the tables.
-func (s *Saved) request(rows *batch.CSR, some []int, task modelprocess.Task,
-	seed uint64) (*modelBatch, *modelprocess.Request, error) {
-	b := new(modelBatch)
-	b.set(s.module.Encoding, rows.Values, buffer.Map(some, func(row int) uint32 { return rows.Offsets[row] }))
-	request := b.request(s.module.Encoding, task, seed)
+// startsOf returns the positions at which the words of some rows begin.
+func startsOf(rows *batch.CSR, some []int) []uint32 {
+	return buffer.Map(some, func(row int) uint32 { return rows.Offsets[row] })
+}
+
+// readTables gives a request the rows of the tables that its batch uses.
+func (s *Saved) readTables(request *modelprocess.Request, b *modelBatch) error {
 	request.Tables, _ = s.keys.splitTables(make([]float32, s.keys.tableValues(b)), b)
 	for _, t := range s.keys.tables {
 		if err := s.readRows(request.Tables[t.position], &t, b.tableRows[t.dictionary]); err != nil {
-			return nil, nil, err
+			return err
 		}
 	}
-	return b, request, nil
+	return nil
 }
 
 // readRows copies some rows of a table to dst.

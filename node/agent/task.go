@@ -198,6 +198,9 @@ func (w *jobData) scoringTask(j *job.Job, data *offline.Dataset) (offline.Task, 
 	if err != nil {
 		return nil, err
 	}
+	if model, err = model.ForMethod(w.ctx, o.Method); err != nil {
+		return nil, err
+	}
 	return scoring.NewTask(w.ctx, data, model, o, out)
 }
 

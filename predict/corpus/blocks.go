@@ -22,7 +22,9 @@ const (
 
 // blockBuilder collects the blocks of a snapshot's index.
 type blockBuilder struct {
-	onDisk    bool // new blocks keep all but the 8-bit codes of their vectors in temporary files
+	onDisk bool // new blocks keep all but the 8-bit codes of their vectors in temporary files
+	// convert appends a vector in the form in which it is indexed, and reports whether it has one.
+	convert   func(dst []float32, vector []float64) ([]float32, bool)
 	parts     []topk.Part
 	documents int // the number that have a vector
 
@@ -30,7 +32,7 @@ type blockBuilder struct {
 	rows    []uint32
 	vectors topk.CompactBuilder
 
-	unit []float32 // scratch
+	converted []float32 // scratch
 }
 
 // newBlockBuilder returns a builder for so many documents. If these would take over half of the memory limit, only the
@@ -40,16 +42,17 @@ func newBlockBuilder(dim int, documents int64) *blockBuilder {
 	limit := predict.MemoryLimit()
 	return &blockBuilder{
 		onDisk:  limit > 0 && bytesPerElement*int64(dim)*documents > limit/2,
+		convert: appendUnit,
 		vectors: topk.CompactBuilder{Dim: dim},
 	}
 }
 
-// add adds the vector of a document, unless it is all zeros and so has no direction.
+// add adds the vector of a document, unless convert refuses it.
 func (b *blockBuilder) add(row uint32, vector []float64) {
 	var ok bool
-	if b.unit, ok = appendUnit(b.unit[:0], vector); ok {
+	if b.converted, ok = b.convert(b.converted[:0], vector); ok {
 		b.documents++
-		b.vectors.Add(b.unit)
+		b.vectors.Add(b.converted)
 		b.endVector(row)
 	}
 }

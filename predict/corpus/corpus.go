@@ -4,6 +4,7 @@
 // Snapshot of it, with an index, and makes the next one from the changes alone.
 //
 // queries.go answers many queries in one pass over the corpus, and snapshot.go has the form that the server holds.
+// items.go has what differs for the items of a user's model.
 //
 // A Corpus is not safe for concurrent use, but processes may share a cache.
 package corpus
@@ -24,7 +25,8 @@ import (
 // version is part of all keys. It must be raised when the layout of an entry, or a model's vectors, change.
 const version = 1
 
-// Corpus is a dataset as a topic model reads it. The caller sets the exported fields, and does not change them afterwards.
+// Corpus is a dataset as a topic model reads it, or the item side of a user's model. The caller sets the exported
+// fields, and does not change them afterwards.
 type Corpus struct {
 	Reader offline.Reader
 	Input  offline.Input
@@ -168,7 +170,9 @@ func (c *Corpus) computeVectors(ctx context.Context, block int, f func([]float64
 	}
 	return c.data.Vectors(ctx, c.Model, c.data.Units(offline.BatchRows)[block:], func(vectors []float64) {
 		c.Cache.Store(c.rowsKey, fmt.Sprint("vectors-", block), buffer.View[byte](vectors))
-		c.Cache.Store(c.rowsKey, fmt.Sprint("sketch-", block), buffer.View[byte](sketch(vectors, c.Model.Dim)))
+		if !c.hasItems() { // which only a Snapshot searches
+			c.Cache.Store(c.rowsKey, fmt.Sprint("sketch-", block), buffer.View[byte](sketch(vectors, c.Model.Dim)))
+		}
 		block++
 		f(vectors)
 	})

@@ -11,11 +11,12 @@ import (
 	"parley/predict/offline"
 )
 
-// Hit is a document that a search has found. Its Item is its row, from 0, and its Score is its cosine.
+// Hit is a document that a search has found. Its Item is its row, from 0, and its Score is its cosine, or
+// for an item the inner product.
 type Hit = topk.Scored
 
 // IsHitField reports whether each hit has a field of this name in JSON, so that no kept column may have it.
-func IsHitField(name string) bool { return name == "row" || name == "cosine" }
+func IsHitField(name string) bool { return name == "row" || name == CosineField }
 
 // Search returns the top documents by cosine similarity to query, the most similar first, and in a tie the earlier one.
 // The result is exact for the vectors as the index has rounded them, which changes a cosine by about 1e-7.
@@ -26,15 +27,21 @@ func (s *Snapshot) Search(ctx context.Context, query []float64, top int, where *
 	if !ok {
 		return nil, nil
 	}
-	q := topk.Query{Vector: unit}
-	if where != nil {
-		q.Admits = where.admitter(ctx)
+	return s.top(ctx, topk.Query{Vector: unit}, top, where)
+}
+
+// top returns the best documents that both a query and a filter admit.
+func (s *Snapshot) top(ctx context.Context, q topk.Query, top int, where *Filter) ([]Hit, error) {
+	if where == nil {
+		return s.index.Top([]topk.Query{q}, top)[0], nil
+	}
+	own, matches := q.Admits, where.admitter(ctx)
+	q.Admits = matches
+	if own != nil {
+		q.Admits = func(row uint32) bool { return matches(row) && own(row) }
 	}
 	hits := s.index.Top([]topk.Query{q}, top)[0]
-	if where != nil {
-		return hits, where.check(ctx, hits)
-	}
-	return hits, nil
+	return hits, where.check(ctx, hits)
 }
 
 // cellsOf returns the kept columns that have a document, and its position in them.
@@ -53,9 +60,12 @@ func (s *Snapshot) AppendHits(dst []byte, hits []Hit, limit int) (_ []byte, err 
 		if n > 0 {
 			dst = append(dst, ',')
 		}
-		cosine := min(max(hit.Score, -1), 1) // rounding can take it a little further
+		if s.ScoreField == CosineField {
+			hit.Score = min(max(hit.Score, -1), 1) // rounding can take it a little further
+		}
 		dst = strconv.AppendUint(append(dst, `{"row":`...), uint64(hit.Item)+1, 10)
-		dst = strconv.AppendFloat(append(dst, `,"cosine":`...), float64(cosine), 'f', -1, 32)
+		dst = jsonl.AppendQuoted(append(dst, ','), []byte(s.ScoreField))
+		dst = strconv.AppendFloat(append(dst, ':'), float64(hit.Score), 'f', -1, 32)
 		columns, at := s.cellsOf(hit.Item)
 		for i, name := range s.Columns {
 			dst = jsonl.AppendQuoted(append(dst, ','), []byte(name))

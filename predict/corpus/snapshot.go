@@ -22,16 +22,21 @@ type Snapshot struct {
 	// Transformed counts the documents that the previous snapshot lacked, and Removed those that only the previous one
 	// had. A document whose text has changed counts as both.
 	Transformed, Removed int
-	// Unsearchable counts the documents that no search can find, since they have no term that the model knows.
+	// Unsearchable counts the documents that no search can find, since they have no term that the model knows, or
+	// are items whose vectors are not finite.
 	Unsearchable int
 	// Missing counts, for each of Columns, the documents without a value in it.
 	Missing []int
+	// ScoreField is the name of a hit's score.
+	ScoreField string
 
 	keys    []datashard.RowKey // by row
-	index   *topk.Index        // its items are rows, from 0; it lacks the documents whose vectors are all zeros
+	index   *topk.Index        // its items are rows, from 0; it lacks the Unsearchable documents
 	cells   []table.Batch      // the kept cells, of offline.BatchRows rows each
 	types   scoring.KeptTypes
 	hasNull bool // as in datashard.Schema
+
+	idColumn int // for items, the position in Columns of their ids: that of Scorer.IDColumn, or else the first
 }
 
 // Documents returns the number of rows of the corpus.
@@ -50,11 +55,15 @@ func (c *Corpus) Snapshot(ctx context.Context, old *Snapshot) (*Snapshot, error)
 		return nil, param.Errorf(param.Invalid, "%s: has %d documents, but a server can search at most %d: "+
 			"divide them among several", c.Input.Path, c.data.Rows, uint32(math.MaxUint32-1))
 	}
-	s := &Snapshot{Columns: c.data.Keep(), hasNull: c.data.Data().Schema().HasNull()}
+	s := &Snapshot{Columns: c.data.Keep(), ScoreField: c.ScoreField(), hasNull: c.data.Data().Schema().HasNull()}
 	if err := s.readCells(ctx, c.data); err != nil {
 		return nil, err
 	}
 	b := newBlockBuilder(c.Model.Dim, c.data.Rows)
+	if c.hasItems() {
+		b.convert = appendFinite
+		s.idColumn = max(0, slices.Index(s.Columns, c.Model.IDColumn()))
+	}
 	var err error
 	if old == nil {
 		err = c.addAll(ctx, s, b)

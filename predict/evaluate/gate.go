@@ -71,6 +71,7 @@ func (g Gate) Compare(ctx context.Context) (c *artifact.Comparison, err error) {
 		return nil, err
 	}
 	c.Measures = r.Measures()
+	g.addRetrieval(c)
 	c.Warnings = append(c.Warnings, warningsOfComparison(r, c.Against)...)
 	newest := g.Holdout
 	if r.Against != nil {
@@ -79,6 +80,19 @@ func (g Gate) Compare(ctx context.Context) (c *artifact.Comparison, err error) {
 		}
 	}
 	return c, cmp.Or(g.addSignal(ctx, c, newest), g.addLostFit(ctx, c))
+}
+
+// addRetrieval adds the metrics of model.retrieval. Only the job has them, since they need its training rows.
+func (g Gate) addRetrieval(c *artifact.Comparison) {
+	measured := g.Candidate.Stored.Metrics.Holdout
+	if c.Set == plan.SetTest {
+		measured = g.Candidate.Stored.Metrics.Test
+	}
+	for _, name := range g.Candidate.Job.Model.Retrieval.Metrics() {
+		if x, ok := measured[name]; ok {
+			c.Measures[name] = x
+		}
+	}
 }
 
 // WhyIncomparable says why the current version is not measured, whatever the rows are, or returns "". The code of a custom

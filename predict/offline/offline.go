@@ -17,12 +17,15 @@ import (
 	"parley/datashard"
 	"parley/datashard/connector/objectstore"
 	"parley/internal/artifact"
+	"parley/internal/feature"
 	"parley/internal/feature/fitting"
 	"parley/internal/job"
+	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
 	"parley/internal/storage/partition"
+	"parley/internal/usermodel"
 	"parley/predict"
 )
 
@@ -51,6 +54,12 @@ type Input struct {
 	Evaluation bool         // as in datashard.Source
 	Labels     job.Location // label file of idx, uci-bow or matrix-market data
 
+	// Method is that of the predict.Scorer which gets the rows, or nil. They then need only its columns.
+	Method *usermodel.Method `json:",omitempty"`
+
+	// ListColumn names a column that the model does not read. Each of its lists is then one cell, which can be kept.
+	ListColumn string `json:",omitempty"`
+
 	// TargetsOnly reads a table that need not have the features: rows get only their label, weight, exposure and group.
 	TargetsOnly bool `json:",omitempty"`
 
@@ -62,7 +71,7 @@ type Input struct {
 
 // Detached returns an input that the model m can read even after its own files have been replaced or removed.
 func (in Input) Detached(m *artifact.Model) (Input, error) {
-	trained, err := Source(m)
+	trained, err := in.trainedSource(m)
 	in.trained = &trained
 	return in, err
 }
@@ -97,12 +106,17 @@ func (r Reader) Rows(ctx context.Context, m *artifact.Model, in Input, f func(*b
 	return nil
 }
 
-// Vectors calls f with the topic vectors of each unit, in order. Documents without known terms have zeros.
+// Vectors calls f with the vectors of each unit, in order. Documents without known terms have zeros. s is a topic
+// model, or one of the Towers of a user's model.
 func (d *Dataset) Vectors(ctx context.Context, s *predict.Scorer, units []Unit, f func(vectors []float64)) (Notes, error) {
 	return Scan(ctx, d, units, func(vectors *[]float64, b *Batch) error {
 		var scores predict.Scores
-		if err := s.Score(&scores, &b.Features, false); err != nil {
+		if err := s.ScoreContext(ctx, &scores, &b.Features, false); err != nil {
 			return err
+		}
+		if s.Output == predict.Named {
+			*vectors = linalg.AppendDoubles(*vectors, scores.Named[0])
+			return nil
 		}
 		for i := range scores.Rows {
 			if columns, _, _ := b.Features.Known(i, int(s.Stored.Columns)); len(columns) == 0 {
@@ -146,6 +160,20 @@ func Source(m *artifact.Model) (s datashard.Source, err error) {
 		Spec: fitting.Spec{Hash: j.Data.Hash}, Fitted: fitted}, nil
 }
 
+// methodSource is Source for the rows of a method of a user's model, unless that is nil.
+func methodSource(m *artifact.Model, method *usermodel.Method) (datashard.Source, error) {
+	s, err := Source(m)
+	if err != nil || method == nil {
+		return s, err
+	}
+	whole, err := feature.Decode(s.Fitted.Transform)
+	if err != nil {
+		return s, err
+	}
+	s.Fitted.Transform, err = whole.ForMethod(method).MarshalJSON()
+	return s, err
+}
+
 // WithPaths returns the input with Keep set to the column "path", which names each document's file. Inputs that are not
 // in the format documents, or that already keep columns, are returned unchanged.
 func (in Input) WithPaths(m *artifact.Model) Input {
@@ -167,7 +195,7 @@ func (r Reader) Revision(ctx context.Context, m *artifact.Model, in Input) (data
 // trainedSource is Source, without reading the model's files again if the input is detached from them.
 func (in Input) trainedSource(m *artifact.Model) (datashard.Source, error) {
 	if in.trained == nil {
-		return Source(m)
+		return methodSource(m, in.Method)
 	}
 	s := *in.trained
 	s.Fitted = new(*s.Fitted) // the caller may change it
@@ -194,6 +222,9 @@ func (in Input) source(m *artifact.Model) (datashard.Source, error) {
 	s.Version, s.AsOf, s.LineColumn = job.TableVersion(in.Version), in.AsOf, in.LineColumn
 	s.LastPartitions, s.Pin = in.LastPartitions, in.Pin
 	s.Encoding = in.Encoding
+	if in.ListColumn != "" {
+		s.Spec.Module = &fitting.ModuleSpec{Lengths: map[string]int{in.ListColumn: 1}} // only a fit uses the length
+	}
 	known := cmp.Or(in.Format, job.FormatAt(in.Path.Full(), s.Partitions())) // which does not list the objects below a URL
 	if in.Format == "" && !in.HasColumns && !in.TargetsOnly && takesDocuments(m) &&
 		job.HoldsDocumentsWith(in.Path.Full(), s.Partitions(), "text") {

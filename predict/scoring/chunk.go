@@ -164,7 +164,7 @@ func (s *writer) newJoiner(w io.Writer, e evidence) (columnar.Joiner, error) {
 	case "arrow":
 		return columnar.NewArrowJoiner(w), nil
 	case NumPy:
-		return newMatrixJoiner(w, s.chunks, s.dim)
+		return newMatrixJoiner(w, s.chunks, s.shape)
 	}
 	packed, err := convert.Compress(w, s.Compression)
 	if err == nil && (s.Format == "csv" || s.Format == "tsv") {

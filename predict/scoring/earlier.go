@@ -26,6 +26,9 @@ const sampleBytes = 1 << 20
 
 var matrixHeader = regexp.MustCompile(`(?s)^.NUMPY.{3,4}\{'descr': '<f4', 'fortran_order': False, 'shape': \(\d+, \d+\)`)
 
+// arrayHeader is matrixHeader for the output of a method, which may have any shape.
+var arrayHeader = regexp.MustCompile(`(?s)^.NUMPY.{3,4}\{'descr': '<f4', 'fortran_order': False,`)
+
 // Wrote reports whether a file has the form of an output of [Write]. The model and the options say what else than the
 // usual column names and numbers may be in it. They need not be those that it was written with.
 func Wrote(file *io.SectionReader, model *predict.Scorer, o Options) bool {
@@ -36,7 +39,7 @@ func Wrote(file *io.SectionReader, model *predict.Scorer, o Options) bool {
 		return isResult(columnsOf(columnar.OpenParquet(file, file.Size(), "")))
 	case bytes.HasPrefix(head, []byte("ARROW1")):
 		return isResult(columnsOf(columnar.OpenArrow(file, file.Size(), "")))
-	case matrixHeader.Match(head):
+	case matrixHeader.Match(head), o.Method != "" && arrayHeader.Match(head):
 		return true
 	case head == nil:
 		return false

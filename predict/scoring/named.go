@@ -37,7 +37,9 @@ func (o *Options) checkNamed(s *predict.Scorer) error {
 		return refuse("--threshold", omit)
 	case o.Interval != nil:
 		return refuse("--interval", omit)
-	case !o.IsTable():
+	case o.Format == NumPy && len(s.Outputs) > 1:
+		return refuse("an .npy file", "write a table, or name a method that returns a single array with --method")
+	case !o.IsTable() && (o.Format != NumPy || o.Directory):
 		return refuse(fmt.Sprintf("the output format %q", o.Format), "write one of "+strings.Join(TableFormats, ", "))
 	}
 	return nil

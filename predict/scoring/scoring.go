@@ -56,6 +56,8 @@ type Options struct {
 	Probabilities bool // of all classes
 	Explain       int  // the number of contributions for each row
 	SHAP          bool `json:",omitempty"` // whether to add the columns of predict.Model.SHAPNames
+	// Method is that of a PyTorch module whose outputs are written, or "" for forward: see predict.Scorer.ForMethod.
+	Method string `json:",omitempty"`
 	// VectorColumn is the name of one column of a table that has whole vectors, in place of a column for each element.
 	VectorColumn string `json:",omitempty"`
 	// Threshold replaces the decision threshold of a binary classifier. Lines of plain text then have the class.
@@ -154,7 +156,7 @@ type writer struct {
 	Options
 	producer
 	chunks []offline.Unit
-	dim    int // the length of the model's vectors
+	shape  []int64 // of a row in the format NumPy
 }
 
 func newWriter(ctx context.Context, d *offline.Dataset, model *predict.Scorer, o Options) (*writer, error) {
@@ -175,7 +177,7 @@ func newWriter(ctx context.Context, d *offline.Dataset, model *predict.Scorer, o
 	if err != nil {
 		return nil, err
 	}
-	return &writer{Options: o, producer: s, chunks: s.chunks, dim: model.Dim}, nil
+	return &writer{Options: o, producer: s, chunks: s.chunks, shape: rowShape(model)}, nil
 }
 
 // scorer is the producer of predictions for the rows of a dataset.

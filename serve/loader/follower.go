@@ -12,6 +12,7 @@ import (
 	"parley/predict"
 	"parley/predict/corpus"
 	"parley/predict/offline"
+	"parley/serve"
 )
 
 // follower reads the corpus of one model version whenever its files have changed. It implements serve.Corpus.
@@ -27,12 +28,32 @@ type follower struct {
 	ended  time.Time
 }
 
+// addCorpus gives a model its follower. A user's model also gets its query side.
+func (l Loader) addCorpus(m *serve.Loaded) (err error) {
+	if m.Output != predict.Named {
+		if err := explain.RequireTopics(m.Stored); err != nil {
+			return fmt.Errorf("--corpus: %w", err)
+		}
+		m.Corpus, err = l.follow(m.Scorer)
+		return err
+	}
+	query, item, err := m.Towers()
+	if err != nil {
+		return fmt.Errorf("--corpus: %w", err)
+	}
+	if m.Query, err = query.WithSchema(); err != nil {
+		return err
+	}
+	m.Corpus, err = l.follow(item)
+	return err
+}
+
 // follow returns the follower for a model whose files are still in place. It does not need them afterwards.
 func (l Loader) follow(m *predict.Scorer) (*follower, error) {
-	if err := explain.RequireTopics(m.Stored); err != nil {
-		return nil, fmt.Errorf("--corpus: %w", err)
+	input, err := offline.Input{Path: l.Corpus, Encoding: l.Encoding, Keep: l.Keep, Method: m.Method}.Detached(m.Stored)
+	if err == nil && m.Method != nil {
+		input, err = corpus.ItemsInput(input, m)
 	}
-	input, err := offline.Input{Path: l.Corpus, Encoding: l.Encoding, Keep: l.Keep}.Detached(m.Stored)
 	if err != nil {
 		return nil, err
 	}
@@ -91,8 +112,11 @@ func (f *follower) readChanged(ctx context.Context, old *corpus.Snapshot,
 	now, err := documents.Snapshot(ctx, old)
 	if err == nil && old != nil && now.Unsearchable == now.Documents() && old.Unsearchable < old.Documents() {
 		now = nil
-		err = param.Errorf(param.Invalid, "%s: no document has a term that the model knows: "+
-			"check the texts and their field names", f)
+		why := "no document has a term that the model knows: check the texts and their field names"
+		if f.model.Method != nil {
+			why = "the vectors of all items have NaN or Inf: check them for missing values"
+		}
+		err = param.Errorf(param.Invalid, "%s: %s", f, why)
 	}
 
 	after, listErr := f.revision(ctx)

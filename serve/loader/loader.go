@@ -41,7 +41,7 @@ type Store interface {
 type Loader struct {
 	Store  Store
 	Path   job.Location      // directory or URL of the model
-	Corpus job.Location      // documents for similarity search with a topic model; empty for none
+	Corpus job.Location      // the documents of a topic model, or the items of model.retrieval; empty for none
 	Keep   []string          // the columns of Corpus that its hits have, and that filters may use
 	Cache  *shardcache.Cache // for the vectors and the decoded files of Corpus; nil for none
 	Warn   func(string)      // receives warnings about the corpus and RequireData
@@ -136,7 +136,7 @@ func (l Loader) Load(ctx context.Context) (m serve.Loaded, err error) {
 	if l.Corpus == "" {
 		return m, nil
 	}
-	m.Corpus, err = l.follow(m.Scorer)
+	err = l.addCorpus(&m)
 	if predict.Stamp(dir) != stamp { // the corpus must be read with the transform that was verified
 		return m, param.Errorf(param.Retryable, "%s: the model files changed while they were read: "+
 			"retry when they are complete", l)

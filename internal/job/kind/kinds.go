@@ -69,7 +69,7 @@ var kinds = []Kind{
 	gradientSteps(Kind{Name: "custom", For: "your own model", RunsCode: true, tensors: namedTensors,
 		Keys: map[string]string{"torch": Optional, "args": Optional, "command": Optional, "files": Optional,
 			"python": Optional, "tables": Optional, "lengths": Optional, "timeout": Optional, "device": Optional,
-			"precision": Optional, "targets": Optional, "weight_decay": Optional},
+			"precision": Optional, "targets": Optional, "retrieval": Optional, "weight_decay": Optional},
 		Batch: 128, Dense: true, LearnsIDs: true, Metrics: []string{"loss"}}),
 }
 

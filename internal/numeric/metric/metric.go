@@ -74,7 +74,7 @@ type Summary struct {
 	Targets  map[string]*Summary `json:"targets,omitempty"`
 	Reported Reported            `json:"reported,omitempty"`
 
-	// Ranking is that of a model that recommends, which has no other metrics.
+	// Ranking is that of a model that recommends, which has no other metrics, or of Batches (retrieval.go).
 	Ranking *Ranking `json:"ranking,omitempty"`
 	// Largest is the largest confidence in the loss of a model that recommends, or the largest label of Counts and
 	// Amounts.
@@ -413,7 +413,7 @@ func (s *Summary) MeanLoss() float64 {
 // Metrics returns the metrics of the kind by name. It omits those that are undefined or not finite: all without
 // rows, auc with one class, r2 when all labels are equal, and d2 when all rates are.
 func (s *Summary) Metrics() map[string]float64 {
-	if s.Ranking != nil {
+	if s.Ranking != nil && s.Kind != Batches {
 		return s.Ranking.Metrics()
 	}
 	m := map[string]float64{}
@@ -440,6 +440,7 @@ func (s *Summary) Metrics() map[string]float64 {
 		for name, sum := range s.Reported {
 			put(name, sum.Sum, sum.Weight)
 		}
+		s.retrievalMetrics(put)
 		for output, target := range s.Targets {
 			AddOfTarget(m, target.Metrics(), output, len(s.Targets))
 		}

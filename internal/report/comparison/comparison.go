@@ -306,7 +306,14 @@ func Metrics(m *artifact.Metrics) (of []string, rows []Row) {
 	if len(of) == 0 {
 		return nil, nil
 	}
-	for _, name := range artifact.MetricNames(metricsOf(m, of[0])) { // als has no metrics of its training rows
+	shown := maps.Clone(metricsOf(m, of[0])) // als has no metrics of its training rows
+	last := metricsOf(m, of[len(of)-1])
+	for _, name := range new(job.Retrieval).Metrics() { // a user's model has these only for held-out rows
+		if x, ok := last[name]; ok {
+			shown[name] = x
+		}
+	}
+	for _, name := range artifact.MetricNames(shown) {
 		if name == "rows" { // of a sample
 			continue
 		}

@@ -54,6 +54,7 @@ const (
 	Loss      Type = "loss"      // compute a batch's loss, in evaluation mode
 	Inspect   Type = "inspect"   // check on a batch that a PyTorch module would train as in PyTorch
 	Outputs   Type = "outputs"   // compute a batch's outputs, in evaluation mode
+	Method    Type = "method"    // name the columns of a method of a PyTorch module
 )
 
 // The replies. A model process sends one for each request.
@@ -81,6 +82,10 @@ type Header struct {
 
 	// Inspection is set in Inspect.
 	Inspection *Inspection `json:"inspection,omitempty"`
+
+	// Method is set in Method, whose Result has Arguments. In Outputs it is called in place of forward.
+	Method    string               `json:"method,omitempty"`
+	Arguments []usermodel.Argument `json:"arguments,omitempty"`
 
 	// Tables and Columns are those that the job names, in Start.
 	Tables  []string `json:"tables,omitempty"`
@@ -123,6 +128,8 @@ type Torch struct {
 	// Tables is model.tables, and Read has the columns that data.read makes numbers.
 	Tables map[string][]string `json:"tables,omitempty"`
 	Read   []string            `json:"read,omitempty"`
+	// Methods are those of model.retrieval, whose columns are among the model's arguments.
+	Methods []string `json:"methods,omitempty"`
 	// Earlier says that the job is of a release up to 0.7.0, and that the module must be described as it was then.
 	Earlier bool `json:"earlier,omitempty"`
 	// Paths has the user's own path of each file in the working directory, for tracebacks.

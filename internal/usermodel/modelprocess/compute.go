@@ -32,6 +32,7 @@ type Input struct {
 // Request is a batch. Compute does not change or keep it.
 type Request struct {
 	Task   Task
+	Method string // that the task Outputs calls in place of forward, or ""
 	Rows   int
 	Seed   uint64 // of the model's random numbers, as for dropout
 	Inputs []Input
@@ -89,7 +90,7 @@ func (p *Process) Compute(ctx context.Context, r *Request, into *Result) error {
 	if err := p.checkLengths(r, into); err != nil {
 		return err
 	}
-	header := message.Header{Type: message.Type(r.Task), Rows: r.Rows, Seed: r.Seed}
+	header := message.Header{Type: message.Type(r.Task), Method: r.Method, Rows: r.Rows, Seed: r.Seed}
 	return p.exchange(ctx, header, p.bodyOf(r), func(h *message.Header) error {
 		into.Nondeterministic = printable(h.Nondeterministic, message.MaxNameBytes)
 		if r.Task == Outputs {

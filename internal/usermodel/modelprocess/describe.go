@@ -28,7 +28,7 @@ func (p *Process) describe(ctx context.Context) error {
 	if program.TorchFile != "" {
 		start.Torch = &message.Torch{File: program.TorchFile, Name: program.TorchName, Paths: program.Paths,
 			Precision: program.Precision, Args: program.Args, Parents: program.Parents, Tables: program.TableColumns,
-			Read: program.Read, Earlier: program.Earlier}
+			Read: program.Read, Methods: program.Methods, Earlier: program.Earlier}
 		if program.OnGPU {
 			start.Torch.Device = "cuda"
 		}

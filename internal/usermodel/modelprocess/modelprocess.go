@@ -25,11 +25,12 @@ type Program struct {
 	Dir string
 	// TorchFile is relative to Dir, and TorchName makes the module. Both are empty with Command.
 	TorchFile, TorchName string
-	// Args, Parents, TableColumns, Read and Earlier are as in message.Torch.
+	// Args, Parents, TableColumns, Read, Methods and Earlier are as in message.Torch.
 	Args         map[string]json.RawMessage
 	Parents      int
 	TableColumns map[string][]string
 	Read         []string
+	Methods      []string
 	Earlier      bool
 	Python       string // "" is python3
 	OnGPU        bool   // each process of the module gets a GPU

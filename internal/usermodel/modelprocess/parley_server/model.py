@@ -14,6 +14,7 @@ from .functions import functions_of
 from .initializers import Recorder
 from .inspection import inspect_model
 from .loading import make_module
+from .methods import Methods
 from .protocol import Arrays, Header, read_arrays
 from .tables import find_tables
 from .tensors import (
@@ -58,7 +59,10 @@ class Model:
             check_tensor(name, holder[key])
         self.tables = find_tables(self.module, start, recorder)
         ids = {column for table in self.tables.values() for column in table.columns}
-        self.forward, self.loss = functions_of(self.module, sorted({*start.get("columns", []), *ids}), ids, settings)
+        named = sorted({*start.get("columns", []), *ids})
+        self.forward, self.loss = functions_of(self.module, named, ids, settings)
+        self.methods = Methods(self.module, named + settings.get("read", []), self.forward)
+        self.retrieval_columns = self.methods.columns(settings.get("methods", []))
         self.overlap = first_overlap(self.module)
         for table in self.tables.values():
             table.discard_weight()
@@ -81,7 +85,10 @@ class Model:
         self.batches = {False: 0, True: 0}  # by the mode
 
     def describe(self) -> Header:
-        forward, loss = self.forward.columns, self.loss.columns
+        forward, loss = self.forward.columns, dict(self.loss.columns)
+        for name, is_optional in self.retrieval_columns.items():  # like labels, they are not needed for predicting
+            if name not in forward:
+                loss[name] = is_optional and loss.get(name, True)
         arguments = [
             {
                 "name": name,
@@ -118,6 +125,8 @@ class Model:
 
     def reply(self, header: Header, batch: dict[str, torch.Tensor]) -> tuple[Header, Arrays]:
         """Returns the fields and the arrays of the result of a request."""
+        if header["type"] == "method":
+            return {"arguments": self.methods.arguments(header["method"])}, []
         try:
             arrays = self.answer(header, self.place(batch))
         except RuntimeError as error:
@@ -155,7 +164,10 @@ class Model:
         self.set_mode(training)
         self.device.seed(header.get("seed", 0))
         with torch.set_grad_enabled(training), self.device.algorithms(training):
-            arrays = self.outputs(inputs) if task == "outputs" else self.loss_and_gradients(inputs, training)
+            if task == "outputs":
+                arrays = self.outputs(inputs, header.get("method", "forward"))
+            else:
+                arrays = self.loss_and_gradients(inputs, training)
         self.batches[training] += 1
         self.check_constants(self.batches[training])
         return arrays
@@ -166,12 +178,12 @@ class Model:
             dense.check_unchanged(thoroughly=count & (count - 1) == 0)  # at the powers of two
 
     def call_forward(self, inputs: dict[str, torch.Tensor]) -> object:
-        columns = {name: inputs[name] for name in self.forward.columns if name in inputs}
-        return self.module(**self.forward.arguments(columns))
+        return self.methods.call("forward", inputs)
 
-    def outputs(self, inputs: dict[str, torch.Tensor]) -> Arrays:
+    def outputs(self, inputs: dict[str, torch.Tensor], method: str = "forward") -> Arrays:
         with self.device.forward_pass(training=False):
-            out = self.call_forward(inputs)
+            out = self.methods.call(method, inputs)
+        function = self.methods.find(method).function
         arrays = []
         for name, tensor in named_outputs("", out):
             values = plain(tensor.detach())
@@ -180,13 +192,13 @@ class Model:
                 raise UsageError(
                     f"outputs are float32, which cannot hold the values of {name} ({tensor.dtype}): "
                     "leave it out, or convert it with .float()",
-                    self.forward.function,
+                    function,
                 )
             arrays.append(("output/" + name, values))
         if not arrays:
             raise UsageError(
-                f'forward returns {type(out).__name__} without a tensor: return outputs such as {{"score": score}}',
-                self.forward.function,
+                f'{method} returns {type(out).__name__} without a tensor: return outputs such as {{"score": score}}',
+                function,
             )
         return arrays
 
