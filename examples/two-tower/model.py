@@ -29,9 +29,16 @@ class Recommender(nn.Module):
         self.customers = Tower()
         self.products = Tower()
 
-    # The arguments are named after the columns of the data, and the keys name the outputs of parley predict.
+    # The arguments of all methods are named after the columns of the data.
+    def taste(self, customer: Tensor) -> Tensor:
+        return self.customers(customer)
+
+    def offer(self, product: Tensor) -> Tensor:
+        return self.products(product)
+
+    # The keys name the outputs of parley predict.
     def forward(self, customer: Tensor, product: Tensor) -> dict[str, Tensor]:
-        taste, offer = self.customers(customer), self.products(product)
+        taste, offer = self.taste(customer), self.offer(product)
         return {"score": (taste * offer).sum(dim=1), "taste": taste, "offer": offer}
 
     def loss(self, outputs: dict[str, Tensor], product: Tensor) -> Tensor:
