@@ -95,7 +95,7 @@ func canonicalInterval(text string) string {
 
 // EarlyStopping ends training when a validation metric, which is computed after each epoch, stops improving.
 type EarlyStopping struct {
-	Metric   string  `json:"metric" jsonschema:"enum=logloss,enum=accuracy,enum=auc,enum=precision,enum=recall,enum=f1,enum=mse,enum=rmse,enum=mae,enum=r2,enum=ece,enum=hinge_loss,enum=poisson_deviance,enum=gamma_deviance,enum=tweedie_deviance,enum=pinball_loss,enum=d2,enum=perplexity,enum=loss,enum=ndcg_at_1,enum=ndcg_at_5,enum=ndcg_at_10,enum=recall_at_10" jsonschema_description:"Validation metric for early stopping; the default is logloss for logistic and softmax, hinge_loss for hinge, rmse for linear, poisson_deviance, gamma_deviance and tweedie_deviance for their kinds, pinball_loss for quantile and perplexity for lda; for fm, networks and gbdt it depends on the loss."`
+	Metric   string  `json:"metric" jsonschema:"minLength=1" jsonschema_description:"Validation metric for early stopping; the default is logloss for logistic and softmax, hinge_loss for hinge, rmse for linear, poisson_deviance, gamma_deviance and tweedie_deviance for their kinds, pinball_loss for quantile and perplexity for lda; for fm, networks and gbdt it depends on the loss. A custom model has loss, and the metrics of model.targets and model.retrieval."`
 	Patience int     `json:"patience" jsonschema:"minimum=1,maximum=1000000,default=2" jsonschema_description:"Number of consecutive epochs without improvement after which training stops; for gbdt, of trees, 50 by default."`
 	MinDelta float64 `json:"min_delta" jsonschema:"minimum=0,default=0" jsonschema_description:"Minimum change of the metric that counts as an improvement."`
 }

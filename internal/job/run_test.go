@@ -169,7 +169,7 @@ func TestFaultsOfTraining(t *testing.T) {
 		{"run.checkpoint.to=http://x/y", "", `must be a directory or an s3:// URL, not "http://x/y"`},
 		{"run.checkpoint.to=''", "", "must not be empty"},
 		{"run.stop.metric=rmse", "", "the model logistic has no metric rmse; use logloss, accuracy, auc, precision, recall, f1 or ece"},
-		{"run.stop.metric=logllos", "", `unknown value "logllos"; did you mean logloss?`},
+		{"run.stop.metric=logllos", "", "the model logistic has no metric logllos; use logloss, accuracy, auc, precision, recall, f1 or ece"},
 		{"run.stop.patience=0", "", "must be at least 1, not 0"},
 		{"run.stop.min_delta=-1", "", "must be at least 0, not -1"},
 	} {

@@ -89,7 +89,7 @@ def test_metrics_equal_those_of_scikit_learn():
 def test_a_single_target_stops_training_and_guards_publication():
     table = write_rows("train.parquet", 1)
     test = write_rows("test.parquet", 2)
-    write_job("Ranker", CLICK, stop={"metric": "auc"}, publish={"require": "difference.auc>=-0.05"})
+    write_job("Ranker", CLICK, stop={"metric": "logit.auc"}, publish={"require": "difference.auc>=-0.05"})
     assert "auc was best" in command("train", "job.yaml").stderr
     table.assign(click=table["click"].to_numpy()[::-1], x=-table["x"]).to_parquet("train.parquet")
     assert "difference.auc" in command("train", "job.yaml", code=4).stderr
