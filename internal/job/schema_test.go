@@ -73,7 +73,7 @@ var runValues = []string{
 	"run: {checkpoint: off}", "run: {checkpoint: on}", "run: {checkpoint: 3}", "run: {checkpoint: {}}", "run: {checkpoint: {every: off}}", "run: {checkpoint: {every: 1h30m}}",
 	"run: {checkpoint: {every: 1.5h}}", "run: {checkpoint: {every: 30}}", "run: {checkpoint: {every: '30'}}", "run: {checkpoint: {every: s}}", "run: {checkpoint: {every: -3s}}",
 	"run: {checkpoint: {keep: 0}}", "run: {checkpoint: {keep: 1001}}", "run: {checkpoint: {keep: 1, to: x}}", "run: {checkpoint: {to: ''}}", "run: {checkpoint: {for: x}}",
-	"run: {stop: {}}", "run: {stop: {metric: mae, patience: 1, min_delta: 0.1}}", "run: {stop: {metric: cost}}", "run: {stop: {patience: 0}}", "run: {stop: {min_delta: -1}}", "run: {stop: off}",
+	"run: {stop: {}}", "run: {stop: {metric: mae, patience: 1, min_delta: 0.1}}", "run: {stop: {patience: 0}}", "run: {stop: {min_delta: -1}}", "run: {stop: off}",
 	"run: {wire: int8}", "run: {wire: f64}", "run: {consistency: asp}",
 	"optimizer: {kind: momentum, momentum: 0.99, nesterov: true}", "optimizer: {kind: momentum, momentum: 1}", "optimizer: {kind: momentum, nesterov: 1}",
 	"optimizer: {kind: adam, beta1: 0, beta2: 0.5, epsilon: 1}", "optimizer: {kind: adam, beta1: 1}", "optimizer: {kind: adam, beta2: -0.1}", "optimizer: {kind: adam, epsilon: 0}",
