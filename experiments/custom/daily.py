@@ -3,6 +3,7 @@
 
 import argparse
 import contextlib
+import itertools
 import json
 import os
 import subprocess
@@ -19,7 +20,7 @@ import pandas as pd
 import torch
 from sklearn.metrics import roc_auc_score
 
-from ratings import Likes
+from likes import Likes
 
 HERE = Path(__file__).resolve().parent
 DAYS, DAY_ROWS, EPOCHS, BATCH, RATE = 10, 5000, 2, 250, 0.01
@@ -29,7 +30,7 @@ JOB = {
     "data": {"train": "today.parquet", "holdout": 0.2, "refit": True},
     "model": {
         "kind": "custom",
-        "torch": f"{HERE}/ratings.py:Likes",
+        "torch": f"{HERE}/likes.py:Likes",
         "tables": {"users": "user", "items": "item"},
         "targets": {"logit": {"label": "liked", "kind": "logistic"}},
     },
@@ -53,7 +54,7 @@ def aucs_of_pytorch(days: list[Any]) -> list[float]:
     module = Likes(1 + max(day.user.max() for day in days), 1 + max(day.item.max() for day in days))
     tensors = [[torch.tensor(day[name].to_numpy()) for name in ("user", "item", "liked")] for day in days]
     aucs = []
-    for (user, item, liked), (*inputs, labels) in zip(tensors, tensors[1:], strict=False):
+    for (user, item, liked), (*inputs, labels) in itertools.pairwise(tensors):
         optimizer = torch.optim.SparseAdam(list(module.parameters()), RATE)
         for _ in range(EPOCHS):
             for rows in torch.randperm(len(user)).split(BATCH):
@@ -96,7 +97,7 @@ def aucs_of_parley(parley: str, days: list[Any]) -> list[float]:
         try:
             assert server.stdout
             answers = pool.submit(ask_until, stop, json.loads(server.stdout.readline())["http"])
-            for today, tomorrow in zip(days[1:], days[2:], strict=False):
+            for today, tomorrow in itertools.pairwise(days[1:]):
                 train(parley, today, "model.init=likes")
                 aucs.append(auc_of(parley, tomorrow))
             shuffled = days[-1].assign(liked=np.random.default_rng(1).permutation(days[-1].liked))

@@ -21,11 +21,11 @@ import pandas as pd
 import psutil
 import torch
 
-HERE = Path(__file__).resolve().parent
-sys.path.append(str(HERE.parents[1] / "python"))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "python"))
 
 import parley.torch
 
+HERE = Path(__file__).resolve().parent
 USERS, ITEMS, HISTORY, CANDIDATES, CLIENTS = 5000, 20_000, 20, 500, 16
 
 

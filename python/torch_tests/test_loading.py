@@ -15,10 +15,10 @@ import pandas as pd
 import pyarrow as pa
 import pytest
 import torch
+from ratings import ratings
 
 import parley
 from parley._command import binary
-from ratings import ratings
 
 MODEL = {
     "tables": {"user": "user", "item": ["item", "history"], "tags": "tags"},

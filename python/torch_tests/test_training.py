@@ -10,9 +10,9 @@ import modules
 import numpy as np
 import pytest
 import torch
+from ratings import ratings
 
 import parley
-from ratings import ratings
 
 
 def test_sgd_takes_the_steps_of_pytorch(train):
