@@ -1,8 +1,7 @@
 package evaluate
 
-// This file evaluates a user's own model, whose only metric is the loss that its code computes for a whole batch. That
-// loss may depend on which rows share a batch, as with in-batch negatives. So the batches are random ones of run.batch
-// rows, as in training.
+// This file evaluates the loss of a user's own model, which its code computes for a whole batch. It may depend on which
+// rows share a batch, as with in-batch negatives. So the batches are random ones of run.batch rows, as in training.
 //
 // Shuffling all rows would need them all in memory. Instead, the rows are cut into runs of offline.BatchRows, and these
 // are dealt out to windows like cards, so that each window has rows from all over the data. A window is shuffled in

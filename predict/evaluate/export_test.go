@@ -20,3 +20,6 @@ func (e *Evaluator) GroupsInParts(ctx context.Context, parts int) (*Result, erro
 	}
 	return r, r.addGroups(sum.Groups)
 }
+
+// Margins returns half the width of the confidence interval of each of the model's own metrics.
+func (c *Comparison) Margins() map[string]float64 { return c.margins }

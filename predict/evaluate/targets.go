@@ -5,7 +5,6 @@ package evaluate
 
 import (
 	"context"
-	"encoding/json"
 	"math"
 	"slices"
 
@@ -108,8 +107,7 @@ func (t *targetsTask) Next(ctx context.Context, state []byte, encoded [][]byte) 
 		}
 		encoded = encoded[units[i]:]
 	}
-	r := t.join(results)
-	pass.State, err = json.Marshal(wholeResult{r, r.Curve, r.Percentiles})
+	pass.State, err = encodeResult(t.join(results))
 	return pass, err
 }
 
@@ -124,8 +122,12 @@ func (t *targetsTask) join(results []*Result) *Result {
 	r.Segments, r.Warnings = []Segment{}, []param.Warning{}
 	if t.loss != nil {
 		own := results[0]
-		r.Rows, r.BadRows, r.Batches = own.Rows, own.BadRows, own.Batches
-		r.Metrics, r.Intervals, r.Against = own.Metrics, own.Intervals, own.Against
+		r.Rows, r.BadRows = own.Rows, own.BadRows
+		r.Batches = own.Batches
+		r.Metrics, r.Intervals = own.Metrics, own.Intervals
+		if r.Against = own.Against; r.Against != nil {
+			r.Against.margins = map[string]float64{}
+		}
 	}
 	for i, of := range ofTargets {
 		r.addTarget(of, t.targets[i].models[0].Target.Name, len(ofTargets))
@@ -160,6 +162,7 @@ func (r *Result) addTarget(of *Result, output string, targets int) {
 	if c := of.Against; c != nil {
 		metric.AddOfTarget(r.Against.Metrics, c.Metrics, output, targets)
 		metric.AddOfTarget(r.Against.Differences, c.Differences, output, targets)
+		metric.AddOfTarget(r.Against.margins, c.margins, output, targets)
 	}
 }
 

@@ -57,7 +57,7 @@ func (e *Evaluator) Next(ctx context.Context, state []byte, parts [][]byte) (pas
 	if err != nil {
 		return pass, err
 	}
-	pass.State, err = json.Marshal(wholeResult{r, r.Curve, r.Percentiles})
+	pass.State, err = encodeResult(r)
 	pass.Done = true
 	return pass, err
 }
@@ -86,6 +86,15 @@ type wholeResult struct {
 	Result      *Result
 	Curve       []CurvePoint
 	Percentiles []LiftGroup
+	Margins     map[string]float64 `json:",omitempty"` // of Result.Against
+}
+
+func encodeResult(r *Result) ([]byte, error) {
+	w := wholeResult{Result: r, Curve: r.Curve, Percentiles: r.Percentiles}
+	if r.Against != nil {
+		w.Margins = r.Against.margins
+	}
+	return json.Marshal(w)
 }
 
 // DecodeResult reads the result of the task.
@@ -95,5 +104,8 @@ func DecodeResult(text []byte) (*Result, error) {
 		return nil, param.Errorf(param.Corrupt, "the result of the evaluation is malformed: use the same version of Parley as the cluster")
 	}
 	w.Result.Curve, w.Result.Percentiles = w.Curve, w.Percentiles
+	if w.Result.Against != nil {
+		w.Result.Against.margins = w.Margins
+	}
 	return w.Result, nil
 }

@@ -39,7 +39,9 @@ func replay(log [][]byte, tallied report) (*booster, error) {
 		return nil, errMalformed
 	}
 	b.entry = log[0]
-	b.stopper.stopRule, b.level.stopRule, b.period.stopRule = b.Stop, b.Stop, b.Stop
+	b.stopper.stopRule = b.Stop
+	b.level.stopRule = b.Stop
+	b.period.stopRule = b.Stop
 	if b.Statistics != nil {
 		b.phase = tallying
 	}

@@ -232,7 +232,8 @@ func (s *setup) validate(p *plan.Plan, dated *timeline, folds int, divisible boo
 	if s.Timeline = dated; dated != nil {
 		s.Folds = append(s.Folds, latestFold)
 		if dated.OnlyLater {
-			s.Folds, s.FoldShare, rows = []int{0, latestFold}, 1, float64(s.Rows)/param.Parts
+			s.Folds, s.FoldShare = []int{0, latestFold}, 1
+			rows = float64(s.Rows) / param.Parts
 		}
 	}
 	// A lower learning rate needs proportionally more iterations for the same progress, so the patience is 3/Rate.
