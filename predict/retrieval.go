@@ -3,11 +3,14 @@ package predict
 // This file has the two sides of a user's model with model.retrieval.
 
 import (
+	"bytes"
+	"fmt"
 	"slices"
 
 	"parley/internal/feature"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
+	"parley/internal/rows/table"
 	"parley/internal/usermodel"
 )
 
@@ -68,6 +71,9 @@ type IDSet map[string]bool
 
 // ParseIDs reads the cell of a list, such as ["a", "b"] or a|b. The result is nil for an empty one.
 func ParseIDs(text []byte) (IDSet, error) {
+	if bytes.ContainsAny(bytes.TrimSpace(text), cell.Separators) && !bytes.ContainsAny(text, "[{|") {
+		return nil, fmt.Errorf(`%s may be one id or several: give a list, as in ["a", "b"]`, table.Quote(text))
+	}
 	var list cell.List
 	if err := list.Parse(text); err != nil || list.Len() == 0 {
 		return nil, err

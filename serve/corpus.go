@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"parley/datashard/format/jsonl"
+	"parley/internal/job"
 	"parley/internal/rows/batch"
 	"parley/predict"
 	"parley/predict/corpus"
@@ -156,6 +157,9 @@ func (c *call) readWhere(parameters jsonl.Cursor) (err error) {
 func (c *call) refuseFilterField(name []byte) {
 	if string(name) == whereParameter {
 		c.sink.Rows.Reject(`%q is not a field of a row: put it among the parameters, beside "top"`, whereParameter)
+	}
+	if exclude := predict.ExcludeField.String(); c.retrieves() && job.Distance(string(name), exclude) <= 2 {
+		c.sink.Rows.Reject("unknown field %.40q: did you mean %q?", name, exclude)
 	}
 	if c.retrieves() && string(name) == predict.CandidatesField.String() {
 		c.sink.Rows.Reject(`%q is only for an als model: limit the items with the parameter "where"`, name)

@@ -255,6 +255,10 @@ func (c *checker) stop(j *Job) {
 	}
 	metrics := j.Model.RowLoss().Metrics
 	if metrics != nil && !slices.Contains(metrics, j.Run.Stop.Metric) {
-		c.fault("run.stop.metric", "the model %s has no metric %s; use %s", j.Model.Kind, printable(j.Run.Stop.Metric), orList(metrics))
+		advice := orList(metrics)
+		if j.Model.About().RunsCode && len(j.Model.Targets) == 0 {
+			advice += ", or say in model.targets what its outputs predict"
+		}
+		c.fault("run.stop.metric", "the model %s has no metric %s; use %s", j.Model.Kind, printable(j.Run.Stop.Metric), advice)
 	}
 }

@@ -158,8 +158,12 @@ func (p *probeBatch) inspect(ctx context.Context, process *modelprocess.Process,
 	}
 	request := p.batch.request(p.module.Encoding, modelprocess.Gradients, probeSeed)
 	request.Tables = p.tables
-	penalizes := j.Model.WeightDecay > 0 || j.Model.L2 > 0
-	return process.Inspect(ctx, request, message.Inspection{Single: j.StepsOnWorker(), Penalizes: penalizes})
+	of := message.Inspection{Single: j.StepsOnWorker(), Penalizes: j.Model.WeightDecay > 0 || j.Model.L2 > 0,
+		Targets: map[string]string{}}
+	for output, target := range j.Model.Targets {
+		of.Targets[output] = target.Kind
+	}
+	return process.Inspect(ctx, request, of)
 }
 
 func (p *probeBatch) run(ctx context.Context, process *modelprocess.Process, found *plan.SampleStatistics) (err error) {

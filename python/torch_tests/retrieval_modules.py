@@ -27,6 +27,9 @@ class Towers(nn.Module):
     def centered(self, item):
         return self.items(item) - self.items(item).mean(0)
 
+    def passing_on(self, batch):
+        return self.item_vector(**{name: batch[name] for name in ("item", "price")})
+
     def forward(self, user, history, item, price):
         return {"logit": (self.user_vector(user, history) * self.item_vector(item, price)).sum(1)}
 

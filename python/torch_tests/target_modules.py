@@ -32,3 +32,8 @@ class Tasks(Ranker):
             + functional.cross_entropy(out["grades"], grade)
         )
         return {"loss": total, "of_clicks": of_clicks}
+
+
+class Probability(Ranker):
+    def forward(self, item, x):
+        return {"logit": super().forward(item, x)["logit"].unsqueeze(1).sigmoid().squeeze(1)}

@@ -145,6 +145,9 @@ def test_served_items_equal_numpy(trained):
         trained.check_hits(post(filtered), users, CATALOG[CATALOG["price"] < 0], 4)
         assert "logit" in post({"instances": [rows[0] | {"item": 3, "price": 1}]})[0]
         assert "put it in each row" in post({"instances": rows, "params": {"similar": True, "exclude": [1]}})
+        query = {name: rows[0][name] for name in ("user", "history")}
+        for mistake, advice in [({"exclude": "1,2"}, "give a list"), ({"excludes": [1]}, "did you mean")]:
+            assert advice in post({"instances": [query | mistake], "params": {"similar": True}})
 
         changed = CATALOG.iloc[40:].assign(price=lambda table: table["price"].where(table["item"] % 2 == 0, -0.5))
         old = post(filtered)
@@ -177,3 +180,8 @@ def test_any_method_needs_only_its_columns(trained):
 def test_a_vector_that_depends_on_its_batch_is_refused(tmp_path):
     done = command("train", write_job(tmp_path, item="centered"), code=2)
     assert "model.retrieval.item: the vector that centered returns for a row depends on" in done.stderr
+
+
+def test_a_method_that_hides_its_columns_is_refused(tmp_path):
+    done = command("train", write_job(tmp_path, item="passing_on"), code=2)
+    assert "model.retrieval.item: passing_on does not show which columns it reads" in done.stderr

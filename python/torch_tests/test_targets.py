@@ -107,3 +107,10 @@ def test_labels_that_do_not_suit_the_kind_are_refused():
     table.assign(click=2 * table["click"] - 1).to_parquet("train.parquet")
     write_job("Ranker", CLICK)
     assert "model.targets.logit: the label click has the value -1" in command("train", "job.yaml", code=2).stderr
+
+
+def test_a_probability_is_not_taken_for_a_logit():
+    write_rows("train.parquet", 1)
+    write_rows("test.parquet", 2)
+    write_job("Probability", CLICK)
+    assert "model.targets.logit: the output is the result of sigmoid" in command("train", "job.yaml", code=2).stderr

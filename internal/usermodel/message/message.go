@@ -115,6 +115,8 @@ type Header struct {
 type Inspection struct {
 	Single    bool `json:"single"`    // the job has one worker, which takes the optimizer's steps
 	Penalizes bool `json:"penalizes"` // it has model.weight_decay or model.l2
+	// Targets has the kind of each output in model.targets.
+	Targets map[string]string `json:"targets,omitempty"`
 }
 
 // Torch says where a PyTorch module is defined.

@@ -32,6 +32,17 @@ TRAINING_HOOKS = (
     "on_before_optimizer_step",
 )
 
+# By the kind of a target, the functions that turn its output into a prediction, and what undoes them.
+INVERSE_LINKS = {
+    ("logistic", "Sigmoid"): "output.logit(1e-6)",
+    ("logistic", "Softmax"): "output.logit(1e-6)",
+    ("softmax", "Softmax"): "output.log()",
+    ("poisson", "Exp"): "output.log()",
+    ("poisson", "Softplus"): "output.log()",
+}
+# Autograd's names of the functions that keep the meaning of the values.
+PASSING = ("Alias", "Clamp", "Clone", "Select", "Slice", "Squeeze", "ToCopy", "UnsafeView", "Unsqueeze", "View")
+
 
 def inspect_model(model: Model, header: Header, inputs: dict[str, torch.Tensor]) -> None:
     """Raises UsageError if the model breaks a rule. inputs are those of the probe batch."""
@@ -54,9 +65,38 @@ def inspect_model(model: Model, header: Header, inputs: dict[str, torch.Tensor])
     run_watched(model, "gradients", inputs)
     check_attributes(before, dict(attributes_of(model.module)))
     run_watched(model, "loss", inputs)
+    check_targets(model, job.get("targets", {}), inputs)
     for name, holder, key in slots_of(model.module):
         if name not in names and holder[key].requires_grad:
             raise UsageError(f"a batch has made the parameter {name}, which would not be trained: make it in __init__")
+
+
+def check_targets(model: Model, kinds: dict[str, str], inputs: dict[str, torch.Tensor]) -> None:
+    """Fails if an output of model.targets has passed the inverse link already, which its metrics would apply again."""
+    if not kinds:
+        return
+    with without_compiler(), torch.enable_grad(), model.device.forward_pass(training=False):
+        outputs = model.output_tensors({name: values.clone() for name, values in inputs.items()})
+    for name, kind in kinds.items():
+        operation = last_operation(outputs[name]) if name in outputs else ""
+        remedy = INVERSE_LINKS.get((kind, operation))
+        if remedy:
+            raise UsageError(
+                f"model.targets.{name}: the output is the result of {operation.lower()}, but the kind {kind} takes "
+                f"the value before that: return that, or {remedy}, and adapt the loss",
+                model.forward.function,
+            )
+
+
+def last_operation(tensor: torch.Tensor) -> str:
+    """Names the last function that has computed a tensor, apart from those that only select or bound its values."""
+    node = tensor.grad_fn
+    while node is not None:
+        name: str = node.name().partition("Backward")[0]
+        if name not in PASSING:
+            return name
+        node = node.next_functions[0][0]
+    return ""
 
 
 def check_hooks(module: torch.nn.Module) -> None:

@@ -21,13 +21,16 @@ class Methods:
         self.forward = forward
         self.found = {"forward": forward}
 
-    def find(self, name: str, prefix: str = "") -> Function:
-        """prefix begins the messages of errors."""
+    def find(self, name: str) -> Function:
         if name not in self.found:
-            self.found[name] = self.examine(name, prefix)
+            function = self.examine(name, "")
+            if not function.columns:  # it passes them on, so any of them may be needed
+                function.add(self.forward.columns)
+            self.found[name] = function
         return self.found[name]
 
     def examine(self, name: str, prefix: str) -> Function:
+        """prefix begins the messages of errors."""
         method = getattr(self.module, name, None)
         if not callable(method) or name == "loss" or hasattr(torch.nn.Module, name):
             raise UsageError(
@@ -35,9 +38,7 @@ class Methods:
                 f"use one of {', '.join(self.names())}"
             )
         function = Function(method, False, self.named, is_earlier=False)
-        if function.takes_rest and not function.columns:  # it passes them on, so any of them may be needed
-            function.add(self.forward.columns)
-        if not function.columns:
+        if not function.columns and not function.takes_rest:
             raise UsageError(f"{prefix}{name} takes no column: name columns as its arguments", function.function)
         return function
 
@@ -51,7 +52,14 @@ class Methods:
         """Returns the columns of the methods of model.retrieval, with whether each is optional in all of them."""
         columns: dict[str, bool] = {}
         for key, name in zip(("query", "item"), names, strict=False):
-            function = self.find(name, f"model.retrieval.{key}: ")
+            prefix = f"model.retrieval.{key}: "
+            function = self.examine(name, prefix)
+            if not function.columns:  # with all columns, each user's row would count as an item of its own
+                raise UsageError(
+                    f"{prefix}{name} does not show which columns it reads: name them as its arguments, and pass on a "
+                    "dictionary of these if you need one",
+                    function.function,
+                )
             for column, is_optional in function.columns.items():
                 columns[column] = is_optional and columns.get(column, True)
         return columns

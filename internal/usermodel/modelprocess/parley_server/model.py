@@ -180,6 +180,9 @@ class Model:
     def call_forward(self, inputs: dict[str, torch.Tensor]) -> object:
         return self.methods.call("forward", inputs)
 
+    def output_tensors(self, inputs: dict[str, torch.Tensor]) -> dict[str, torch.Tensor]:
+        return dict(named_outputs("", self.call_forward(inputs)))
+
     def outputs(self, inputs: dict[str, torch.Tensor], method: str = "forward") -> Arrays:
         with self.device.forward_pass(training=False):
             out = self.methods.call(method, inputs)
