@@ -83,11 +83,8 @@ func TestUnsampledColumns(t *testing.T) {
 	}
 
 	p = placeRareRows(t, `{"x":1,"rare":3,"y":"yes"}`)
-	if o := p.run(args...); !strings.Contains(o.stdout, "not features: rare. ") {
-		t.Fatalf("%+v", o)
-	}
-	if o := p.run(append(args, "--all-rows", "--dry-run")...); !strings.Contains(o.stdout, `"rare"`) {
-		t.Errorf("the remedy does not use the field: %+v", o)
+	if o := p.run(append(args, "--dry-run")...); !strings.Contains(o.stdout, `"rare"`) {
+		t.Errorf("a field that only the sample lacks is not used: %+v", o)
 	}
 }
 

@@ -81,7 +81,10 @@ func TestRefitKeepsWhatValidationChose(t *testing.T) {
 	if refit.Epochs != first.Epochs || first.Epochs == 50 || refit.Rows != 600 {
 		t.Errorf("%d epochs on %d rows, after %d in the first fit", refit.Epochs, refit.Rows, first.Epochs)
 	}
-	for label, overrides := range map[string][]string{"class": {"optimizer.rate=0.5"}, "yes": {"run.stop.patience=5", "model.threshold=f1"}} {
+	for label, overrides := range map[string][]string{
+		"class": {"optimizer.rate=0.5", "data.split=random"}, // the rows are dated, and two numbers are chosen anew
+		"yes":   {"run.stop.patience=5", "model.threshold=f1"},
+	} {
 		first := train("first-"+label, "label: "+label, "gbdt", overrides...)
 		refit := train("refit-"+label, "label: "+label, "gbdt", append(overrides, "data.refit=true")...)
 		sameHoldout(t, refit, first)
