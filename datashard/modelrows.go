@@ -52,10 +52,11 @@ func (r *rowParser) appendModelRows(block *batch.CSR, run rowRun, fit *fitting.F
 	switch {
 	// sparseRows resets its destination, so only the first run can be parsed straight into block.
 	case r.schema.format.Sparse && block.Rows() == 0:
-		r.sparseRows(block, run, fit)
-		return nil
+		return r.sparseRows(block, run, fit)
 	case r.schema.format.Sparse:
-		r.sparseRows(&r.laterRows, run, fit)
+		if err := r.sparseRows(&r.laterRows, run, fit); err != nil {
+			return err
+		}
 		block.Add(&r.laterRows, func(int) bool { return true })
 		return nil
 	}
@@ -70,14 +71,16 @@ func (r *rowParser) appendModelRows(block *batch.CSR, run rowRun, fit *fitting.F
 
 // sparseRows sets rows to the model rows of a run of a sparse format. The fit and the recoding of labels also get each
 // label as it is written, since float32 may not represent it.
-func (r *rowParser) sparseRows(rows *batch.CSR, run rowRun, fit *fitting.Fit) {
+func (r *rowParser) sparseRows(rows *batch.CSR, run rowRun, fit *fitting.Fit) error {
 	rows.Reset()
 	r.offsets.Reset()
 	r.bad = r.bad[:0]
-	r.parseSparse(rows, run.data)
+	if err := r.parseSparse(rows, run); err != nil {
+		return err
+	}
 	if fit != nil {
 		fit.AddSparse(rows, &r.bad, r.batchOrigin(run))
-		fit.AddSparseLabels(rows, &r.bad, r.batchOrigin(run), r.labelTexts(run.data))
+		fit.AddSparseLabels(rows, &r.bad, r.batchOrigin(run), r.exactLabels(rows, run))
 	}
 	if r.applier != nil {
 		// This weights, scales and hashes the values in place, and empties the bad rows.
@@ -86,8 +89,9 @@ func (r *rowParser) sparseRows(rows *batch.CSR, run rowRun, fit *fitting.Fit) {
 	// Recoding turns the labels of the files into those that the model learns, such as its classes. Unlabeled rows are
 	// read for prediction, and need none.
 	if r.applier != nil && !r.schema.source.Unlabeled {
-		r.applier.RecodeSparse(rows, &r.bad, r.labelTexts(run.data))
+		r.applier.RecodeSparse(rows, &r.bad, r.exactLabels(rows, run))
 	}
+	return nil
 }
 
 // batchOrigin tells the fit where the rows of the run that was parsed last are, for its messages.

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"parley/datashard/format"
 	"parley/datashard/location"
 	"parley/datashard/rawfile"
 	"parley/internal/param"
@@ -126,7 +125,7 @@ func (l *rowLocator) bufferedExtent(ctx context.Context, first, rows int64, b *e
 	}
 	b.last = Extent{}
 	e, err := l.extent(ctx, first, rows, &b.data)
-	if split, _ := l.splitOf(first); err == nil && l.layouts[split.File].Unpacked.Format == format.Typed.Name {
+	if split, _ := l.splitOf(first); err == nil && l.layouts[split.File].Unpacked.InBlocks() {
 		b.last = Extent{Data: e.Data, Rows: e.heldRows(), Line: e.Line - e.Skip}
 		b.first = first - e.Skip
 	}
@@ -140,9 +139,8 @@ func (l *rowLocator) extent(ctx context.Context, first, rows int64, buffer *[]by
 	fetch := func(rows int64, buffer *[]byte) (*Extent, error) {
 		return l.store.extent(ctx, split, from, min(from+rows, split.Rows), buffer)
 	}
-	// Only text from other trainers is read ahead. Unpacked.Format is the form of a file's rows once they are decoded,
-	// and Decoded says that this process holds the split itself.
-	if l.layouts[split.File].Unpacked.Format == format.Typed.Name || l.ahead.disabled.Load() ||
+	// Only text from other trainers is read ahead. Decoded says that this process holds the split itself.
+	if l.layouts[split.File].Unpacked.InBlocks() || l.ahead.disabled.Load() ||
 		l.store.Decoded(split.SplitID) {
 		return fetch(rows, buffer)
 	}

@@ -8,10 +8,12 @@ import (
 	"parley/datashard/format/document"
 	"parley/datashard/format/jsonl"
 	"parley/datashard/format/libsvm"
+	"parley/datashard/format/sparseblock"
 	"parley/datashard/format/vectorcell"
 	"parley/datashard/format/vw"
 	"parley/internal/feature"
 	"parley/internal/param"
+	"parley/internal/parse/decimal"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
 	"parley/internal/rows/coded"
@@ -34,7 +36,7 @@ import (
 //   - Rare inputs are jsonl fields that the model uses, but that most training rows lacked. New data may lack them
 //     altogether, so r.names has them after the schema's columns.
 //   - A vector is a cell with a list of numbers, whose elements become columns. A file with a wide vector, which has
-//     too many elements for that, has been converted to libsvm text.
+//     too many elements for that, has been converted to sparse rows.
 
 // rowParser parses runs of text or of typed rows. Only one goroutine at a time may use it.
 type rowParser struct {
@@ -43,17 +45,18 @@ type rowParser struct {
 	names    []string       // the dataset's columns, followed by model inputs that it lacks
 	// libsvm is the parser of that format. Only one of this and the next three is used.
 	libsvm    libsvm.Parser
-	vw        vw.Parser        // for Vowpal Wabbit's format
-	csv       csv.Parser       // for csv and its variants; its Want also lists the cells of typed rows
-	jsonl     jsonl.Parser     // for JSON lines
-	applier   *feature.Applier // applies the transform; nil if rows are used unchanged
-	table     table.Batch      // the cells of the last run, after parseCells
-	offsets   table.RowOffsets // where each row of the last run begins
-	bad       table.BadRows    // the bad rows of the last run, after appendModelRows
-	buffer    extentBuffer     // the memory into which runs are read
-	builder   coded.Builder    // collects the coded block of Loader.LoadBlock
-	block     batch.CSR        // the rows of Loader.parseBlock, which copies them when they are complete
-	laterRows batch.CSR        // sparse rows, before they are appended to those of an earlier run
+	vw        vw.Parser           // for Vowpal Wabbit's format
+	csv       csv.Parser          // for csv and its variants; its Want also lists the cells of typed rows
+	jsonl     jsonl.Parser        // for JSON lines
+	sparse    sparseblock.Decoder // for the sparse rows of typed files, whose ids libsvm turns into columns
+	applier   *feature.Applier    // applies the transform; nil if rows are used unchanged
+	table     table.Batch         // the cells of the last run, after parseCells
+	offsets   table.RowOffsets    // where each row of the last run begins
+	bad       table.BadRows       // the bad rows of the last run, after appendModelRows
+	buffer    extentBuffer        // the memory into which runs are read
+	builder   coded.Builder       // collects the coded block of Loader.LoadBlock
+	block     batch.CSR           // the rows of Loader.parseBlock, which copies them when they are complete
+	laterRows batch.CSR           // sparse rows, before they are appended to those of an earlier run
 }
 
 // newRowParser returns a parser of raw cells. To produce features it also needs bind.
@@ -61,7 +64,7 @@ func (s *Schema) newRowParser(m *plan.Manifest) *rowParser {
 	r := &rowParser{schema: s, manifest: m, names: s.names}
 	// Queries accepts the token qid:N, a row's query, before its features. That is allowed if the job groups its rows,
 	// if a trained model reads them, or if the caller asks to skip it.
-	r.libsvm = libsvm.Parser{Unlabeled: s.source.Unlabeled, Weighted: s.unpacked.Weighted,
+	r.libsvm = libsvm.Parser{Unlabeled: s.source.Unlabeled,
 		Queries: s.source.Spec.Group != "" || s.source.Fitted != nil || s.source.SkipsQueries}
 	if s.format.Name == "libsvm" && s.source.Spec.Hash != nil {
 		r.libsvm.HashBits = s.source.Spec.Hash.Bits
@@ -117,21 +120,36 @@ func (r *rowParser) bind(t *feature.Transform) (err error) {
 	return err
 }
 
-// parseSparse appends the rows of libsvm or vw text to dst, and records their offsets in r.offsets and the bad ones in
-// r.bad.
-func (r *rowParser) parseSparse(dst *batch.CSR, text []byte) {
-	if r.schema.format.Name == "vw" {
-		r.vw.Parse(dst, &r.offsets, &r.bad, text)
-		return
+// parseSparse appends the rows of a run of a sparse format to dst, which is empty. It records their offsets in
+// r.offsets, and the bad ones in r.bad.
+func (r *rowParser) parseSparse(dst *batch.CSR, run rowRun) error {
+	switch u := &run.layout.Unpacked; {
+	case u.SparseBlocks:
+		if err := r.sparse.Read(run.data, int(run.skip), int(run.skip+run.rows)); err != nil {
+			return run.malformed(err)
+		}
+		r.sparse.AppendRows(dst, &r.bad, &r.libsvm, u.Base(), u.Weighted)
+		r.numberRows(run)
+	case r.schema.format.Name == "vw":
+		r.vw.Parse(dst, &r.offsets, &r.bad, run.data)
+	default:
+		r.libsvm.Parse(dst, &r.offsets, &r.bad, run.data)
 	}
-	r.libsvm.Parse(dst, &r.offsets, &r.bad, text)
+	return nil
 }
 
-// labelTexts gives access to the raw labels of the rows that parseSparse has found in text.
-func (r *rowParser) labelTexts(text []byte) feature.SparseLabels {
-	return func(row int) []byte {
-		line := bytes.TrimLeft(text[r.offsets.Starts[row]:], " \t")
-		return line[:bytes.IndexAny(line, " \t\r\n|#")]
+// exactLabels gives access to the unrounded labels of the rows that parseSparse has found in a run.
+func (r *rowParser) exactLabels(rows *batch.CSR, run rowRun) feature.SparseLabels {
+	if run.typed() {
+		return func(row int) (float64, []byte) { return r.sparse.Label(row), nil }
+	}
+	return func(row int) (float64, []byte) {
+		line := bytes.TrimLeft(run.data[r.offsets.Starts[row]:], " \t")
+		cell := line[:bytes.IndexAny(line, " \t\r\n|#")]
+		if x, ok := decimal.Float64(cell); ok {
+			return x, cell
+		}
+		return float64(rows.Labels[row]), nil
 	}
 }
 
@@ -141,12 +159,7 @@ func (r *rowParser) parseCells(run rowRun, want []int) error {
 	r.offsets.Reset()
 	switch r.schema.format.Name {
 	case "libsvm": // its only columns are the qid, or the kept cells of a file with wide vectors
-		libsvm.Queries(&r.table, &r.offsets, run.data)
-		// Keep names the columns whose raw values the caller wants beside the features. The conversion to libsvm has
-		// added them to each line.
-		if n := len(r.schema.source.Keep); n > 0 && r.schema.Wide().Vector != "" {
-			r.table.Columns = vectorcell.KeptCells(run.data, n)
-		}
+		return r.parseSparseCells(run)
 	case "text":
 		_, hasOthers := r.columnsFromFile(want)
 		document.ParseLines(&r.table, &r.offsets, run.data)
@@ -163,6 +176,27 @@ func (r *rowParser) parseCells(run rowRun, want []int) error {
 		return r.parseColumns(run, want)
 	}
 	return nil
+}
+
+// parseSparseCells is parseCells for libsvm, and for what is converted to it.
+func (r *rowParser) parseSparseCells(run rowRun) error {
+	// Keep names the columns whose raw values the caller wants beside the features.
+	kept := len(r.schema.source.Keep)
+	if r.schema.Wide().Vector == "" {
+		kept = 0
+	}
+	if !run.typed() {
+		libsvm.Queries(&r.table, &r.offsets, run.data)
+		if kept > 0 {
+			r.table.Columns = vectorcell.KeptCells(run.data, kept)
+		}
+		return nil
+	}
+	err := r.readBlock(run, table.FirstColumns(sparseblock.Columns + kept)[sparseblock.Columns:])
+	if kept == 0 { // no row has a qid
+		r.table.Columns = []table.Column{table.Constant("", int(run.rows))}
+	}
+	return err
 }
 
 // parseColumns is parseCells for csv text and typed rows, whose files may have their columns in any order.
@@ -241,14 +275,19 @@ func (r *rowParser) insertOtherColumns(run rowRun, want []int, hasOthers bool) {
 	r.table.Columns = columns
 }
 
-// readBlock sets r.table to columns of a run of typed rows. A row's line is its number.
+// readBlock sets r.table to columns of a run of typed rows.
 func (r *rowParser) readBlock(run rowRun, columns []int) error {
 	if err := r.table.ReadBlock(run.data, columns, int(run.skip), int(run.skip+run.rows)); err != nil {
 		return run.malformed(err)
 	}
+	r.numberRows(run)
+	return nil
+}
+
+// numberRows sets r.offsets for a run of typed rows, in which a row's line is its number.
+func (r *rowParser) numberRows(run rowRun) {
 	for row := range int(run.rows) {
 		r.offsets.Add(0, row+1)
 	}
 	r.offsets.Total = int(run.rows)
-	return nil
 }

@@ -7,11 +7,13 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"parley/datashard/format"
+	"parley/datashard/format/libsvm"
+	"parley/datashard/format/sparseblock"
 	"parley/datashard/location"
 	"parley/datashard/rowhash"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 	"parley/internal/rows/table"
 )
 
@@ -37,7 +39,7 @@ type rowRun struct {
 }
 
 // typed reports whether the run is a block of typed rows, and not text.
-func (r *rowRun) typed() bool { return r.layout.Unpacked.Format == format.Typed.Name }
+func (r *rowRun) typed() bool { return r.layout.Unpacked.InBlocks() }
 
 // checkRows returns an error unless parsing the run has given as many rows as the scan found.
 func (r *rowRun) checkRows(parsed int) error {
@@ -86,7 +88,9 @@ func eachBlock(all rowRun, each func(rowRun) error) error {
 func (r *rowRun) badRow(at *table.RowOffsets, b table.BadRow) plan.BadRow {
 	start := int(at.Starts[b.Row])
 	text := r.data[start:]
-	if r.typed() {
+	if r.layout.Unpacked.SparseBlocks {
+		text = r.sparseLine(b.Row)
+	} else if r.typed() {
 		text = r.typedLine(b.Row)
 	}
 	file, line := r.place(r.line + int64(at.Lines[b.Row]) - 1)
@@ -121,6 +125,18 @@ func (r *rowRun) typedLine(row int) []byte {
 	lines.Begin(&b)
 	// Ignored columns at the end of Names are not stored in the block, and are shown as empty cells.
 	return lines.Line(0, len(r.layout.Names)-len(columns))
+}
+
+// sparseLine returns a row of a run of sparse blocks as a line of libsvm, for messages.
+func (r *rowRun) sparseLine(row int) []byte {
+	var d sparseblock.Decoder
+	if d.Read(r.data, int(r.skip)+row, int(r.skip)+row+1) != nil {
+		return []byte{'\n'}
+	}
+	one := batch.CSR{Labels: []float32{float32(d.Label(0))}}
+	one.Columns, one.Values = d.Row(0)
+	one.Offsets = []uint32{0, uint32(len(one.Values))}
+	return libsvm.Append(nil, &one, 0, r.layout.Unpacked.Base())
 }
 
 // linePrefix returns the beginning of a line as valid text.

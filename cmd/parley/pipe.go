@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"math"
 	"os"
@@ -16,6 +17,7 @@ import (
 	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 	"parley/internal/report/display"
+	"parley/internal/rows/batch"
 	"parley/predict"
 	"parley/predict/offline"
 	"parley/predict/scoring"
@@ -27,7 +29,8 @@ func pipeCommand() *cobra.Command {
 	c := &cobra.Command{Use: "pipe", Short: "Answer prediction requests of the Python package", Hidden: true}
 	c.RunE = func(*cobra.Command, []string) error {
 		signal.Reset() // there is nothing to shut down
-		if err := make(pipeModels).serve(bufio.NewReader(os.Stdin), json.NewEncoder(os.Stdout)); !errors.Is(err, io.EOF) {
+		p := &pipe{in: bufio.NewReader(os.Stdin), out: bufio.NewWriterSize(os.Stdout, 64<<10), models: map[int]*pipeModel{}}
+		if err := p.serve(); !errors.Is(err, io.EOF) {
 			return err
 		}
 		return nil
@@ -35,10 +38,10 @@ func pipeCommand() *cobra.Command {
 	return c
 }
 
-// pipeRequest is a line of JSON. An Arrow stream for each of Parts follows it. A large input takes several requests.
+// pipeRequest is a line of JSON. The arrays of all Parts follow it. A large input takes several requests.
 type pipeRequest struct {
 	scoring.Options
-	Parts    []struct{ Bytes, Rows int }
+	Parts    []pipePart
 	Rows     int64         // of the whole input
 	Notes    offline.Notes // those of the last response for this input
 	Model    int           // the client's number for the model
@@ -47,19 +50,30 @@ type pipeRequest struct {
 	Features bool          // return the features instead of predictions
 }
 
-// pipeResponse is a line of JSON. A request that fails gets null without a reason: the client can run the ordinary
-// command to get the error message.
+// pipePart describes some rows of a request.
+type pipePart struct {
+	// Form is "table" for an Arrow stream, "dense" for the float32 values of a matrix, and "sparse" for the offsets,
+	// columns and values of a batch.CSR.
+	Form  string
+	Rows  int
+	Bytes []int // the size of each array
+}
+
+// pipeResponse is a line of JSON. For each part, the matrix of scoring.NumberScorer follows it, or the offsets, columns
+// and values of the features. A request that fails gets null without a reason: the client can run the ordinary command
+// to get the error message.
 type pipeResponse struct {
-	Parts    []pipePart
+	Bytes    []int         // the size of each array
 	Notes    offline.Notes // of the input so far, like the warnings
 	Warnings []string
 }
 
-// pipePart is the result for one stream.
-type pipePart struct {
-	Lines    string   // as parley predict prints them
-	Features [][]byte // the memory of the values, columns and offsets of a batch.CSR
-	notes    offline.Notes
+// pipe is the state of the process.
+type pipe struct {
+	in     *bufio.Reader
+	out    *bufio.Writer
+	models map[int]*pipeModel // by their numbers
+	slots  []pipeSlot         // one for each part of a request
 }
 
 type pipeModel struct {
@@ -67,81 +81,141 @@ type pipeModel struct {
 	readers []inmemory.Reader // one for each part of a request
 }
 
-// pipeModels are the loaded models by their numbers.
-type pipeModels map[int]*pipeModel
+// pipeSlot is the reusable memory for a part of a request.
+type pipeSlot struct {
+	input  [][]byte
+	output [][]byte
+	scorer scoring.NumberScorer
+	notes  offline.Notes
+}
 
 // serve answers requests until the input ends, or a model cannot be loaded.
-func (models pipeModels) serve(in *bufio.Reader, out *json.Encoder) error {
+func (p *pipe) serve() error {
 	defer func() {
-		for _, m := range models {
+		for _, m := range p.models {
 			m.Close()
 		}
 	}()
 	for {
-		line, err := in.ReadBytes('\n')
+		r, err := p.read()
 		if err != nil {
 			return err
 		}
-		var r pipeRequest
-		if err := json.Unmarshal(line, &r); err != nil {
+		m, err := p.model(r)
+		if err != nil {
 			return err
 		}
-		streams := make([][]byte, len(r.Parts))
-		for i, part := range r.Parts {
-			streams[i] = make([]byte, part.Bytes)
-			if _, err := io.ReadFull(in, streams[i]); err != nil {
-				return err
-			}
-		}
-		for _, number := range r.Release {
-			if m := models[number]; m != nil {
-				m.Close()
-			}
-			delete(models, number)
-		}
-		if models[r.Model] == nil {
-			m, err := predict.Open(r.Load)
-			if err != nil {
-				return err
-			}
-			models[r.Model] = &pipeModel{Model: m}
-		}
-		if err := out.Encode(models[r.Model].answer(&r, streams)); err != nil {
+		if err := p.write(m.answer(r, p.slots)); err != nil {
 			return err
 		}
 	}
 }
 
-// answer scores the streams in parallel.
-func (m *pipeModel) answer(r *pipeRequest, streams [][]byte) *pipeResponse {
+// read returns the next request, whose arrays are then in the slots.
+func (p *pipe) read() (*pipeRequest, error) {
+	line, err := p.in.ReadBytes('\n')
+	if err != nil {
+		return nil, err
+	}
+	r := new(pipeRequest)
+	if err := json.Unmarshal(line, r); err != nil {
+		return nil, err
+	}
+	p.slots = buffer.Resize(p.slots, len(r.Parts))
+	for i, part := range r.Parts {
+		input := buffer.Resize(p.slots[i].input, len(part.Bytes))
+		p.slots[i].input = input
+		for k, size := range part.Bytes {
+			input[k] = buffer.Resize(input[k], size)
+			if _, err := io.ReadFull(p.in, input[k]); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return r, nil
+}
+
+// model returns the model of a request, and releases those that the client no longer has.
+func (p *pipe) model(r *pipeRequest) (*pipeModel, error) {
+	for _, number := range r.Release {
+		if m := p.models[number]; m != nil {
+			m.Close()
+		}
+		delete(p.models, number)
+	}
+	if p.models[r.Model] == nil {
+		m, err := predict.Open(r.Load)
+		if err != nil {
+			return nil, err
+		}
+		p.models[r.Model] = &pipeModel{Model: m}
+	}
+	return p.models[r.Model], nil
+}
+
+// write sends a response, and the output of the slots unless that is nil.
+func (p *pipe) write(response *pipeResponse) error {
+	if err := json.NewEncoder(p.out).Encode(response); err != nil {
+		return err
+	}
+	for i := 0; response != nil && i < len(p.slots); i++ {
+		for _, array := range p.slots[i].output {
+			_, _ = p.out.Write(array) // Flush returns the error
+		}
+	}
+	return p.out.Flush()
+}
+
+// answer scores the parts in parallel.
+func (m *pipeModel) answer(r *pipeRequest, slots []pipeSlot) *pipeResponse {
 	if m.Output == predict.Named { // only the ordinary command has the consent to run a model's code
 		return nil
 	}
-	m.readers = buffer.Resize(m.readers, len(streams))
-	parts, errs := make([]pipePart, len(streams)), make([]error, len(streams))
-	parallel.Do(len(parts), math.MaxInt32, func(i int) { parts[i], errs[i] = m.score(r, i, streams[i]) })
+	m.readers = buffer.Resize(m.readers, len(slots))
+	errs := make([]error, len(slots))
+	parallel.Do(len(slots), math.MaxInt32, func(i int) { errs[i] = m.score(r, i, &slots[i]) })
 	if errors.Join(errs...) != nil {
 		return nil
 	}
-	for _, part := range parts {
-		r.Notes.Add(part.notes)
+	response := &pipeResponse{Notes: r.Notes}
+	for i := range slots {
+		response.Notes.Add(slots[i].notes)
+		for _, array := range slots[i].output {
+			response.Bytes = append(response.Bytes, len(array))
+		}
 	}
-	warnings := scoring.BatchWarnings(m.Model, r.Notes, r.Rows, r.Options)
-	return &pipeResponse{parts, r.Notes, buffer.Map(warnings, display.Escape)}
+	response.Warnings = buffer.Map(scoring.BatchWarnings(m.Model, response.Notes, r.Rows, r.Options), display.Escape)
+	return response
 }
 
-func (m *pipeModel) score(r *pipeRequest, part int, stream []byte) (pipePart, error) {
+// score sets the output and the notes of the slot of a part.
+func (m *pipeModel) score(r *pipeRequest, part int, slot *pipeSlot) error {
 	m.readers[part].Transform = m.Transform()
-	features, err := m.readers[part].Read(stream, r.Parts[part].Rows)
+	features, err := r.Parts[part].features(&m.readers[part], slot.input)
 	if err != nil {
-		return pipePart{}, err
+		return err
+	}
+	if f := features; r.Features {
+		slot.output = [][]byte{buffer.View[byte](f.Offsets), buffer.View[byte](f.Columns), buffer.View[byte](f.Values)}
+		slot.notes = offline.Notes{}
+		return nil
 	}
 	b := &datashard.Batch{Features: *features}
-	if f := features; r.Features {
-		arrays := [][]byte{buffer.View[byte](f.Values), buffer.View[byte](f.Columns), buffer.View[byte](f.Offsets)}
-		return pipePart{Features: arrays}, nil
+	slot.notes = offline.NotesOf(m.Stored, m.Transform(), b)
+	numbers, err := slot.scorer.Score(m.Model, b, &slot.notes, r.Options)
+	slot.output = [][]byte{buffer.View[byte](numbers)}
+	return err
+}
+
+// features returns the features of the part, which has these arrays.
+func (p pipePart) features(reader *inmemory.Reader, arrays [][]byte) (*batch.CSR, error) {
+	switch {
+	case p.Form == "table" && len(arrays) == 1:
+		return reader.ReadTable(arrays[0], p.Rows)
+	case p.Form == "dense" && len(arrays) == 1:
+		return reader.ReadDense(buffer.View[float32](arrays[0]), p.Rows)
+	case p.Form == "sparse" && len(arrays) == 3:
+		return reader.ReadSparse(buffer.View[uint32](arrays[0]), buffer.View[uint32](arrays[1]), buffer.View[float32](arrays[2]))
 	}
-	notes := offline.NotesOf(m.Stored, m.Transform(), b)
-	lines, err := scoring.BatchLines(m.Model, b, &notes, r.Options)
-	return pipePart{Lines: string(lines), notes: notes}, err
+	return nil, fmt.Errorf("a part of the form %q with %d arrays", p.Form, len(arrays))
 }

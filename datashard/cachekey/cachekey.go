@@ -8,7 +8,7 @@ import (
 
 // Generation invalidates disk caches. Raise it when the same data and settings give different rows, blocks
 // or statistics.
-const Generation = 16
+const Generation = 17
 
 // Of hashes some values to a key, by their JSON.
 func Of(values any) (string, error) {

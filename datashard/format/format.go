@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"parley/datashard/format/columnar"
-	"parley/datashard/format/libsvm"
 )
 
 // Spec describes an input format. There is one value for each, so pointers can be compared.
@@ -65,12 +64,3 @@ const (
 	// dictionaries is formatted, counted and looked up only once.
 	LongBlockRows = 1 << 15
 )
-
-// SparseText tells how sparse rows are written as libsvm text.
-func SparseText(s columnar.Schema) (base libsvm.Base, weighted bool) {
-	base = libsvm.OneBased
-	if s.ZeroBased {
-		base = libsvm.ZeroBased
-	}
-	return base, slices.ContainsFunc(s.Fields, func(f columnar.Field) bool { return f.Name == "weight" })
-}

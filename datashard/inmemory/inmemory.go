@@ -13,20 +13,22 @@ import (
 )
 
 // errNeedsLoader says that a Reader cannot use the rows. Reading them with a datashard.Loader gives a detailed error.
-var errNeedsLoader = errors.New("the rows are not a single batch of valid rows of the model")
+var errNeedsLoader = errors.New("the rows are not valid rows of the model")
 
-// Reader computes a model's features for a few unlabeled rows in memory. It gives the same features as a
-// datashard.Loader, but skips the listing and the scan, which would dominate the time for so few rows. Only one
-// goroutine at a time may use it.
+// Reader computes a model's features for unlabeled rows in memory. It gives the same features as a datashard.Loader,
+// but skips the listing, the scan and the copies that they make. A result is valid until the next call. Only one
+// goroutine at a time may use a Reader.
 type Reader struct {
 	Transform *feature.Transform // nil if rows are used unchanged
 
 	fields  []columnar.Field // the columns of the last rows
 	applier *feature.Applier // bound to fields
+	cells table.Batch // of the last rows, if they were a table
+	features batch.CSR // of the last rows
 }
 
-// Read returns the features of an Arrow stream with one batch of so many rows. It fails if a row is bad.
-func (r *Reader) Read(stream []byte, rows int) (*batch.CSR, error) {
+// ReadTable returns the features of an Arrow stream with a table of so many rows. It fails if a row is bad.
+func (r *Reader) ReadTable(stream []byte, rows int) (*batch.CSR, error) {
 	f, err := columnar.OpenArrow(bytes.NewReader(stream), int64(len(stream)), "the rows")
 	if err != nil {
 		return nil, err
@@ -38,15 +40,22 @@ func (r *Reader) Read(stream []byte, rows int) (*batch.CSR, error) {
 		}
 		return vectorcell.ListUse{Length: r.Transform.VectorLength(f.Name), Tags: f.List == columnar.StringLists}, nil
 	})
+	if c.Schema().Sparse {
+		return nil, errNeedsLoader
+	}
 	if err := r.bind(c.Schema()); err != nil {
 		return nil, err
 	}
-	features := new(batch.CSR)
-	bad, err := r.apply(features, f, c)
-	if err == nil && (len(bad) > 0 || features.Rows() != rows) {
-		err = errNeedsLoader
+	r.features.Reset()
+	for r.features.Rows() < rows {
+		if err := r.appendBatch(c); err != nil {
+			return nil, err
+		}
 	}
-	return features, err
+	if r.features.Rows() != rows {
+		return nil, errNeedsLoader
+	}
+	return &r.features, nil
 }
 
 // bind prepares the applier for a schema, unless the last rows had the same.
@@ -75,23 +84,19 @@ func (r *Reader) bind(schema columnar.Schema) error {
 	return nil
 }
 
-// apply sets dst to the features of a file's first batch. c is the same file, with its lists.
-func (r *Reader) apply(dst *batch.CSR, f *columnar.File, c columnar.Source) (bad table.BadRows, err error) {
-	if f.Schema().Sparse {
-		if err = f.NextSparse(dst); err == nil && r.applier != nil {
-			r.applier.ApplySparse(dst, &bad)
-		}
-		return bad, err
-	}
-	var cells table.Batch
-	if err := c.NextTable(&cells, r.applier.Want()); err != nil {
-		return nil, err
+// appendBatch appends the features of the next rows of a table.
+func (r *Reader) appendBatch(c columnar.Source) error {
+	cells := &r.cells
+	if err := c.NextTable(cells, r.applier.Want()); err != nil {
+		return err
 	}
 	for i, column := range r.applier.Want() {
 		cells.Columns[i].Zone = r.fields[column].Zone()
 	}
-	vectorcell.MarkBad(&cells, func(i int) string { return r.applier.Names()[i] }, r.Transform.VectorLength)
-	dst.Reset()
-	r.applier.Apply(dst, &cells)
-	return cells.Bad, nil
+	vectorcell.MarkBad(cells, func(i int) string { return r.applier.Names()[i] }, r.Transform.VectorLength)
+	r.applier.Apply(&r.features, cells)
+	if len(cells.Bad) > 0 || cells.Rows == 0 {
+		return errNeedsLoader
+	}
+	return nil
 }

@@ -24,9 +24,20 @@ import (
 // TableIndex describes the blocks of a split.
 type TableIndex struct {
 	Blocks []blockInfo      // in order
-	Bytes  int64            // of the rows as csv
+	Bytes  int64            // of the rows as csv, or of sparse rows in memory
 	Hash   uint64           // the sum of a rowhash.Hash
 	Filter rowfilter.Counts // what data.where has left out
+
+	// Only sparse rows have these, as in Scan.
+	Labels   LabelCounts `json:",omitzero"`
+	ZeroRows int64       `json:",omitempty"`
+}
+
+// addBlock writes a block of some rows, and notes it.
+func (x *TableIndex) addBlock(block []byte, rows int, to io.Writer) error {
+	x.Blocks = append(x.Blocks, blockInfo{int64(rows), int64(len(block)), crc32.Checksum(block, rowhash.Castagnoli)})
+	_, err := to.Write(block)
+	return err
 }
 
 type blockInfo struct {
@@ -42,8 +53,11 @@ func (x *TableIndex) Split(s *OpenSplit) *DecodedSplit {
 		marks = append(marks, Mark{Row: rows, Offset: size, Line: rows + 1, CRC: b.CRC})
 		rows, size = rows+b.Rows, size+b.Bytes
 	}
-	scan := Scan{Header: s.Header, Rows: rows, Lines: rows, Hash: x.Hash}
-	scan.Bytes = int64(len(csv.Header(s.Header.Names, ','))) + x.Bytes
+	scan := Scan{Header: s.Header, Rows: rows, Lines: rows, Hash: x.Hash, Bytes: x.Bytes,
+		Labels: x.Labels, ZeroID: x.ZeroRows > 0, ZeroRows: x.ZeroRows}
+	if !s.Header.Unpacked.SparseBlocks {
+		scan.Bytes += int64(len(csv.Header(s.Header.Names, ',')))
+	}
 	return &DecodedSplit{OpenSplit: s, Scan: scan, Marks: append(marks, Mark{Row: rows, Offset: size})}
 }
 
@@ -144,8 +158,5 @@ func (w *tableWriter) add(b *table.Batch, to io.Writer) error {
 		w.Bytes += int64(len(line))
 	}
 	w.block = b.AppendBlock(w.block[:0], 0, b.Rows)
-	w.Blocks = append(w.Blocks, blockInfo{int64(b.Rows), int64(len(w.block)), crc32.Checksum(w.block,
-		rowhash.Castagnoli)})
-	_, err := to.Write(w.block)
-	return err
+	return w.addBlock(w.block, b.Rows, to)
 }

@@ -5,7 +5,6 @@ import (
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
-	"parley/internal/parse/decimal"
 	"parley/internal/rows/batch"
 	"parley/internal/rows/table"
 )
@@ -55,20 +54,11 @@ func (a *Applier) classOf(name []byte) (float32, bool) {
 	return UnseenClass, a.training
 }
 
-// SparseLabels returns the text of a sparse row's label.
-type SparseLabels func(row int) []byte
-
-// Exact returns the label of a row before it was rounded.
-func (texts SparseLabels) Exact(rows *batch.CSR, row int) (float64, []byte) {
-	cell := texts(row)
-	if x, ok := decimal.Float64(cell); ok {
-		return x, cell
-	}
-	return float64(rows.Labels[row]), nil
-}
+// SparseLabels returns the label of a sparse row before it was rounded, and its text if the row is text.
+type SparseLabels func(row int) (x float64, cell []byte)
 
 // RecodeSparse recodes the labels of rows after ApplySparse.
-func (a *Applier) RecodeSparse(rows *batch.CSR, bad *table.BadRows, texts SparseLabels) {
+func (a *Applier) RecodeSparse(rows *batch.CSR, bad *table.BadRows, exact SparseLabels) {
 	if !a.recodes() {
 		return
 	}
@@ -76,9 +66,13 @@ func (a *Applier) RecodeSparse(rows *batch.CSR, bad *table.BadRows, texts Sparse
 		if bad.Has(row) {
 			continue
 		}
+		x, cell := exact(row)
 		var ok bool
-		if rows.Labels[row], ok = a.recode(texts.Exact(rows, row)); !ok {
-			bad.Mark(row, BadLabelCode, a.noClass(texts(row)))
+		if rows.Labels[row], ok = a.recode(x, cell); !ok {
+			if cell == nil {
+				cell = table.AppendNumber(nil, x)
+			}
+			bad.Mark(row, BadLabelCode, a.noClass(cell))
 		}
 	}
 }

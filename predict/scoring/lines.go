@@ -1,7 +1,6 @@
 package scoring
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -13,22 +12,6 @@ import (
 	"parley/predict"
 	"parley/predict/offline"
 )
-
-// BatchLines returns the Lines of [Write] for one batch without bad rows. It completes the batch's notes.
-func BatchLines(model *predict.Model, b *offline.Batch, notes *offline.Notes, o Options) ([]byte, error) {
-	o.Format = Lines
-	_, undefined := predict.CheckValues(model.Stored, &b.Features)
-	if err := cmp.Or(o.Check(model.Scorer), undefined); err != nil {
-		return nil, err
-	}
-	return (&scorer{Options: o, model: model}).appendLines(context.Background(), nil, b, notes)
-}
-
-// BatchWarnings returns the warnings of [Write] for so many rows, none of them bad, given the sum of their notes.
-func BatchWarnings(model *predict.Model, notes offline.Notes, rows int64, o Options) []string {
-	s := &scorer{Options: o, model: model}
-	return s.warnOfEmpty(notes.ValueWarnings(model.Stored, model.Transform()), notes.Empty, rows)
-}
 
 // encodeLines scores the rows of a chunk as bare lines.
 func (s *scorer) encodeLines(ctx context.Context, u offline.Unit) (c *chunk, err error) {

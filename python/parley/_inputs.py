@@ -12,12 +12,17 @@ import pyarrow as pa
 from ._corpus import Corpus, Form, Parts
 from ._errors import InputError, warn
 from ._matrix import Matrix
-from ._predictor import MAX_BYTES, MAX_ROWS
+from ._predictor import Part
 from ._scratch import StrPath
 from ._table import column_of, content_of, is_documents, is_table, readable, size_of, slice_rows, table_of, write_table
 from ._terms import NOT_TRAINED_ON_TEXT, Vocabulary
 
 NEEDS_TABLE = "the model matches columns by name: pass a data frame, an Arrow table, a dict or a path"
+# A table goes to the child process in parts of at most this size.
+MAX_ROWS = 8192
+MAX_BYTES = 4 << 20
+# The command warns of an input that is empty in more rows than these.
+FEW_ROWS = 1024
 
 
 @dataclass
@@ -38,26 +43,27 @@ class Rows:
         else:
             write_table(to, self.data, self.durations)
 
-    def parts(self) -> Iterator[tuple[int, bytes]]:
-        """Yield the rows for the child process, as Arrow streams of one batch with their numbers of rows."""
+    def parts(self) -> Iterator[Part]:
+        """Yield the rows for the child process."""
         if isinstance(self.data, Parts):
             for part in self.data.read():
                 yield from Rows(part, self.zero_based, self.durations).parts()
-            return
-        data = self.data if isinstance(self.data, Matrix) or len(self) == 1 else readable(self.data, self.durations)
-        for part in _divided(data, MAX_ROWS):
-            stream = pa.BufferOutputStream()
-            Rows(part, self.zero_based, self.durations).write(stream)
-            yield len(part), stream.getvalue()
+        elif isinstance(self.data, Matrix):
+            yield from self.data.parts()
+        else:
+            for table in _divided(self.data if len(self) == 1 else readable(self.data, self.durations), MAX_ROWS):
+                stream = pa.BufferOutputStream()
+                write_table(stream, table, self.durations)
+                yield Part("table", len(table), [memoryview(stream.getvalue())])
 
 
-def _divided(data: pa.Table | Matrix, rows: int) -> Iterator[pa.Table | Matrix]:
+def _divided(table: pa.Table, rows: int) -> Iterator[pa.Table]:
     """Yield parts of at most so many rows. Only a single row can exceed MAX_BYTES."""
-    if len(data) == 1:
-        yield data
+    if len(table) == 1:
+        yield table
         return
-    for first in range(0, len(data), rows):
-        part = data.take(slice(first, first + rows)) if isinstance(data, Matrix) else slice_rows(data, first, rows)
+    for first in range(0, len(table), rows):
+        part = slice_rows(table, first, rows)
         if size_of(part) > MAX_BYTES:
             yield from _divided(part, (len(part) + 1) // 2)
         else:
@@ -110,7 +116,7 @@ class Inputs:
 
     def lacks_column(self, rows: Rows) -> bool:
         """Report whether an input is empty in all of many rows. Only the command warns of that."""
-        if len(rows) <= MAX_ROWS or isinstance(table := rows.data, Matrix | Parts):
+        if len(rows) <= FEW_ROWS or isinstance(table := rows.data, Matrix | Parts):
             return False
         inputs = input_columns(self.recipe).union(self.texts)
         return any(_is_empty(table[name]) for name in table.column_names if name in inputs)

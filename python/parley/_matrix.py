@@ -1,6 +1,7 @@
-"""Rows with numbered columns, as the sparse rows of docs/formats/arrow.md."""
+"""Rows with numbered columns, as the sparse or dense rows of docs/formats/arrow.md."""
 
 import functools
+from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -11,10 +12,13 @@ import scipy.sparse
 from sklearn.utils import check_array
 
 from ._errors import InputError
+from ._predictor import Part
 from ._table import is_frame, is_table, opened, table_of_cells
 
 # A matrix is converted in parts of about this many values, to avoid a second full copy.
 BATCH_VALUES = 1 << 19
+# It goes to the child process in smaller ones, which stay in the processor's cache.
+PART_VALUES = 1 << 16
 # In sparse rows, the binary treats values of this magnitude as 0.
 TOO_LARGE = 1e15
 
@@ -67,17 +71,33 @@ class Matrix:
         if self.weights is not None:
             beside["weight"] = self.weights
         precise = self.labels is not None and _needs_float64(self.labels)
-        schema = _schema(columns, zero_based, "weight" in beside, precise)
-        step = max(1, BATCH_VALUES * rows // max(1, rows, self.values.size))
+        sparse = scipy.sparse.issparse(self.values)
+        schema = _schema(columns, sparse, zero_based, "weight" in beside, precise)
         with opened(to) as file, pa.ipc.new_stream(file, schema) as writer:
-            for first in range(0, rows, step):
-                part = slice(first, first + step)
-                offsets, indices, values = _nonzeros(self.values if rows <= step else self.values[part])
-                offsets = pa.array(offsets)
-                ids = indices if zero_based else indices + 1
-                arrays = [pa.LargeListArray.from_arrays(offsets, pa.array(cells)) for cells in (ids, values)]
+            for part in self._slices(BATCH_VALUES):
+                if sparse:
+                    offsets, indices, values = _nonzeros(self.values, part)
+                    lists = (indices if zero_based else indices + 1, values)
+                    arrays = [pa.LargeListArray.from_arrays(offsets.astype(np.int64), cells) for cells in lists]
+                else:
+                    arrays = [pa.FixedSizeListArray.from_arrays(_singles(self.values[part]).ravel(), columns)]
                 arrays += [pa.array(cells[part], schema.field(name).type, safe=False) for name, cells in beside.items()]
                 writer.write_batch(pa.RecordBatch.from_arrays(arrays, schema=schema))
+
+    def parts(self) -> Iterator[Part]:
+        """Yield the rows for the child process. Those of float32 are not copied."""
+        for part in self._slices(PART_VALUES):
+            rows = part.stop - part.start
+            if scipy.sparse.issparse(self.values):
+                yield Part("sparse", rows, [array.data for array in _nonzeros(self.values, part)])
+            else:
+                yield Part("dense", rows, [_singles(self.values[part]).data])
+
+    def _slices(self, values: int) -> Iterator[slice]:
+        """Divide the rows into runs that have so many values on average."""
+        rows = len(self)
+        step = max(1, values * rows // max(1, rows, self.values.size))
+        return (slice(first, min(first + step, rows)) for first in range(0, rows, step))
 
 
 def column_names(count: int) -> list[str]:
@@ -98,8 +118,10 @@ def plain_row(rows: Any, allow_nan: bool) -> Any:
 
 
 @functools.lru_cache
-def _schema(columns: int, zero_based: bool, weighted: bool, precise_labels: bool) -> pa.Schema:
-    fields = {"indices": pa.large_list(pa.uint32()), "values": pa.large_list(pa.float32())}
+def _schema(columns: int, sparse: bool, zero_based: bool, weighted: bool, precise_labels: bool) -> pa.Schema:
+    fields = {"values": pa.list_(pa.float32(), columns)}
+    if sparse:
+        fields = {"indices": pa.large_list(pa.uint32()), "values": pa.large_list(pa.float32())}
     fields["label"] = pa.float64() if precise_labels else pa.float32()
     if weighted:
         fields["weight"] = pa.float32()
@@ -111,24 +133,29 @@ def _needs_float64(labels: Any) -> bool:
     return labels.size > 0 and bool(np.abs(labels).max() >= min(2**24, 1000 * np.ptp(labels) or 2**24))
 
 
-def _nonzeros(part: Any) -> tuple[Any, Any, Any]:
-    """Return the offsets of rows, the columns and the values. They are the same for dense and sparse input."""
-    part = part.astype(np.float32)
-    if sparse := scipy.sparse.issparse(part):
-        part.sum_duplicates()
-    if part.size and np.abs(part.data if sparse else part).max() >= TOO_LARGE:
+def _singles(values: Any) -> Any:
+    """Return an array as contiguous float32, which the binary can use."""
+    values = np.ascontiguousarray(values, np.float32)
+    if values.size and not -TOO_LARGE < values.min() <= values.max() < TOO_LARGE:
         raise InputError(
             f"the matrix has values of magnitude {TOO_LARGE:g} or more, which Parley treats as invalid: scale them"
         )
-    if sparse:
+    return values
+
+
+def _nonzeros(matrix: Any, rows: slice) -> tuple[Any, Any, Any]:
+    """Return the offsets, the ascending columns and the values of some rows of a CSR matrix, without stored zeros."""
+    offsets = matrix.indptr[rows.start : rows.stop + 1]
+    stored = slice(offsets[0], offsets[-1])
+    columns, values = matrix.indices[stored], _singles(matrix.data[stored])
+    if not matrix.has_canonical_format or (values == 0).any():
+        part = matrix[rows].astype(np.float32)
+        part.sum_duplicates()
         part.eliminate_zeros()
-        return part.indptr.astype(np.int64), part.indices.astype(np.uint32), part.data
-    if len(part) == 1:
-        indices = part[0].nonzero()[0]
-        return np.array([0, len(indices)], np.int64), indices.astype(np.uint32), part[0, indices]
-    there = part != 0
-    columns = np.broadcast_to(np.arange(part.shape[1], dtype=np.uint32), part.shape)
-    return np.append(0, there.sum(axis=1).cumsum()), columns[there], part[there]
+        offsets, columns, values = part.indptr, part.indices, _singles(part.data)
+    # A view reads the usual int32 as unsigned without a copy.
+    columns = np.ascontiguousarray(columns.view(np.uint32) if columns.dtype == np.int32 else columns, np.uint32)
+    return (offsets - offsets[0]).astype(np.uint32), columns, values
 
 
 def numbers_of(what: str, cells: Any, rows: int) -> Any:

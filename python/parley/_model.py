@@ -1,11 +1,10 @@
 """A trained model."""
 
-import base64
 import contextlib
 import functools
 import hashlib
 import importlib
-import io
+import itertools
 import json
 import os
 import shutil
@@ -171,7 +170,7 @@ class Model:
         return str(loss)
 
     def predict(self, rows: Any, *, encoding: str | None = None) -> Any:
-        """Return what `parley predict` prints for each row.
+        """Return what `parley predict` gives for each row.
 
         That is a label for the losses hinge and softmax, the probability of the second class for the
         logistic loss, and a number for the others. The result is a NumPy array. For a custom model it is a dict with
@@ -182,7 +181,13 @@ class Model:
             return self._outputs(rows, flags)
         if self._loss not in ("hinge", "softmax"):
             return self._numbers(rows, 1, "predict", *flags)[:, 0]
-        lines = self._lines(rows, "predict", "--json", *flags).splitlines()
+        rows = self._convert(rows)
+        if (indices := self._in_memory(rows)) is not None:
+            return self.classes.take(indices.astype(np.intp))
+        with self._on_disk() as scratch:
+            arguments = ("predict", "--json", *flags, scratch, "--", source_of(rows, scratch))
+            lines = _command.run(*arguments, scratch=scratch).splitlines()
+        _check_count(rows, len(lines))
         parse = {"U": str, "f": float}.get(self.classes.dtype.kind, int)
         labels = {line: parse(json.loads(line)["prediction"]) for line in set(lines)}
         return np.array([labels[line] for line in lines], dtype=self.classes.dtype)
@@ -218,7 +223,7 @@ class Model:
         self._check_no_code("predict_interval")
         if not 0 < coverage < 1:
             raise InputError(f"coverage must be between 0 and 1, such as 0.9, not {coverage}")
-        return self._numbers(rows, 3, "predict", *_encoding_flags(rows, encoding), interval=float(coverage))[:, 1:]
+        return self._numbers(rows, 2, "predict", *_encoding_flags(rows, encoding), interval=float(coverage))
 
     def predict_table(
         self,
@@ -426,7 +431,7 @@ class Model:
         return source_of(rows, scratch)
 
     def transform(self, rows: Any, *, encoding: str | None = None) -> NDArray[np.float64]:
-        """Return what `parley transform` prints, with the shape (rows, topics)."""
+        """Return what `parley transform` gives, with the shape (rows, topics)."""
         self._check_no_code("transform")
         topics = self.info["job"]["model"].get("topics", 0)
         return self._numbers(rows, topics, "transform", *_encoding_flags(rows, encoding))
@@ -587,7 +592,8 @@ class Model:
 
     def _features_of(self, rows: Rows | StrPath) -> Any:
         if response := self._ask(rows, Features=True):
-            parts = [_sparse_matrix(part["Features"], self.info["columns"]) for part in response["Parts"]]
+            arrays = itertools.batched(response["Arrays"], 3, strict=True)
+            parts = [_sparse_matrix(*part, width=self.info["columns"]) for part in arrays]
             return parts[0] if len(parts) == 1 else scipy.sparse.vstack(parts, "csr")
         with self._on_disk() as scratch:
             source = source_of(rows, scratch)
@@ -618,29 +624,26 @@ class Model:
             yield scratch
 
     def _numbers(self, rows: Any, width: int, *command: str, interval: float | None = None) -> NDArray[np.float64]:
-        lines = self._lines(rows, *command, interval=interval)
-        if lines.count(b"\n") == 1:  # loadtxt is slow to start.
-            return np.array([list(map(float, lines.split()))])
-        return np.loadtxt(io.BytesIO(lines), ndmin=2) if lines else np.empty((0, width))
-
-    def _lines(self, rows: Any, command: str, *flags: str, interval: float | None = None) -> bytes:
+        """Return the predictions, probabilities, bounds or vectors of a command, with the shape (rows, width)."""
         rows = self._convert(rows)
-        options = {"JSON": "--json" in flags, "Probabilities": "--probabilities" in flags, "Interval": interval}
-        if response := self._ask(rows, Vectors=command == "transform", **options):
-            for text in response["Warnings"] or []:
-                warn(text)
-            return "".join(part["Lines"] for part in response["Parts"]).encode()
-        if isinstance(rows, Rows) and len(rows) == 0:
-            return b""
-        if interval is not None:  # The command writes a table then, whose rows are like the lines of the child process.
-            flags += (f"--interval={interval}", "--out-format=tsv", "--max-bad-rows=0")
+        options = {"Vectors": "transform" in command, "Probabilities": "--probabilities" in command}
+        if (numbers := self._in_memory(rows, Interval=interval, **options)) is not None:
+            return numbers.reshape(len(numbers) // max(width, 1), width)
+        flags = ["--max-bad-rows=0"] if interval is None else ["--max-bad-rows=0", f"--interval={interval}"]
         with self._on_disk() as scratch:
-            lines = _command.run(command, *flags, scratch, "--", source_of(rows, scratch), scratch=scratch)
-        if interval is not None:
-            lines = lines.partition(b"\n")[2]
-        if isinstance(rows, Rows) and (predicted := lines.count(b"\n")) != len(rows):
-            raise ParleyError(f"parley {command} returned {predicted} predictions for {len(rows)} rows")
-        return lines
+            table = _table_from(scratch, *command, *flags, scratch, "--", source_of(rows, scratch))
+        _check_count(rows, len(table))
+        # The columns that an option adds come last.
+        columns = table.columns[-width:] if interval or options["Probabilities"] else table.columns[:width]
+        return np.column_stack([column.to_numpy() for column in columns]).astype(np.float64, copy=False)
+
+    def _in_memory(self, rows: Rows | StrPath, **options: object) -> NDArray[np.float64] | None:
+        """Return the numbers that the child process computes, row after row, or None if the rows need the command."""
+        if not (response := self._ask(rows, **options)):
+            return np.empty(0) if isinstance(rows, Rows) and len(rows) == 0 else None
+        for text in response["Warnings"] or []:
+            warn(text)
+        return np.concatenate(response["Arrays"]).view(np.float64)
 
     def _ask(self, rows: Rows | StrPath, **options: object) -> Any:
         """Return the response of the child process, or None if the rows need the command."""
@@ -657,12 +660,15 @@ class Model:
         return f"<parley.Model {self.kind}: {what}, SHA-256 {self.sha256[:12]}>"
 
 
-def _sparse_matrix(arrays: Sequence[str | None], columns: int) -> Any:
+def _sparse_matrix(offsets: Any, columns: Any, values: Any, *, width: int) -> Any:
     """Decode the features in a response of the child process."""
-    values, indices, offsets = (np.frombuffer(base64.b64decode(array or ""), np.int32).copy() for array in arrays)
-    return scipy.sparse.csr_matrix(
-        (values.view(np.float32), indices.view(np.uint32), offsets), (len(offsets) - 1, columns)
-    )
+    arrays = values.view(np.float32), columns.view(np.uint32), offsets.view(np.int32)
+    return scipy.sparse.csr_matrix(arrays, (len(arrays[2]) - 1, width))
+
+
+def _check_count(rows: Rows | StrPath, predicted: int) -> None:
+    if isinstance(rows, Rows) and predicted != len(rows):
+        raise ParleyError(f"parley returned {predicted} predictions for {len(rows)} rows")
 
 
 def version_directory(output: Path, version: int | str) -> Path:

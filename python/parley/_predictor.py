@@ -11,19 +11,29 @@ import socket
 import subprocess
 import threading
 import weakref
-from collections.abc import Iterator, Mapping
-from typing import Any, Protocol
+from collections.abc import Iterator, Mapping, Sequence
+from io import BufferedReader
+from typing import Any, Literal, NamedTuple, Protocol
+
+import numpy as np
 
 from ._command import binary
 from ._scratch import StrPath, scratch_directory
 
-# Rows are sent in parts of at most this size, each of which the child must be able to read as a single batch.
-MAX_ROWS = 1024
-MAX_BYTES = 4 << 20
 # The child scores the parts of a request in parallel. Other threads wait for one request, not for a whole input.
 REQUEST_PARTS = min(4 * (os.cpu_count() or 1), 32)
 # A child that is silent for so long is replaced.
 TIMEOUT_SECONDS = 30
+# A request of up to this size is sent in one piece, so that the child wakes up only once.
+JOINED_BYTES = 1 << 16
+
+
+class Part(NamedTuple):
+    """Some rows, as pipePart in pipe.go describes them."""
+
+    form: Literal["table", "dense", "sparse"]
+    rows: int
+    arrays: Sequence[memoryview]
 
 
 class Savable(Protocol):
@@ -50,33 +60,43 @@ class Child:
                 start_new_session=True,  # Ctrl-C at a prompt is not meant for it.
             )
         self.pid, self.parent = process.pid, os.getpid()
+        self._responses = self._socket.makefile("rb")
         #: Ends the process. Garbage collection and the interpreter's exit call it too.
-        self.close = weakref.finalize(self, _close, process, self._socket, self.parent)
+        self.close = weakref.finalize(self, _close, process, self._socket, self._responses, self.parent)
         self._loaded: dict[weakref.ref[Savable], int] = {}
         self._collected: list[weakref.ref[Savable]] = []
         self._numbers = itertools.count()
 
-    def ask(self, model: Savable, request: dict[str, Any], stream: bytes) -> Any:
+    def ask(self, model: Savable, request: dict[str, Any], arrays: Sequence[memoryview]) -> Any:
         """Return the response to a request. The child loads the model if it is new, and drops the collected ones."""
         request["Release"] = [self._loaded.pop(self._collected.pop()) for _ in range(len(self._collected))]
         if (number := self._loaded.get(weakref.ref(model))) is not None:
-            return self._exchange(request | {"Model": number}, stream)
+            return self._exchange(request | {"Model": number}, arrays)
         number = self._loaded[weakref.ref(model, self._collected.append)] = next(self._numbers)
         with scratch_directory() as scratch:
             model.save(scratch)
-            return self._exchange(request | {"Model": number, "Load": str(scratch.absolute())}, stream)
+            return self._exchange(request | {"Model": number, "Load": str(scratch.absolute())}, arrays)
 
-    def _exchange(self, request: Mapping[str, Any], stream: bytes) -> Any:
-        self._socket.sendall(json.dumps(request).encode() + b"\n" + stream, getattr(socket, "MSG_NOSIGNAL", 0))
-        response = bytearray()
-        while not response.endswith(b"\n"):
-            if not (chunk := self._socket.recv(65536)):
-                raise ConnectionError("the parley process has ended")
-            response += chunk
-        return json.loads(response)
+    def _exchange(self, request: Mapping[str, Any], arrays: Sequence[memoryview]) -> Any:
+        pieces: list[bytes | memoryview] = [json.dumps(request).encode() + b"\n", *arrays]
+        if sum(array.nbytes for array in arrays) <= JOINED_BYTES:
+            pieces = [b"".join(pieces)]
+        for piece in pieces:
+            self._socket.sendall(piece, getattr(socket, "MSG_NOSIGNAL", 0))
+        line = self._responses.readline()
+        if not line.endswith(b"\n"):
+            raise ConnectionError("the parley process has ended")
+        if (response := json.loads(line)) is None:
+            return None
+        data = np.empty(sum(response["Bytes"]), np.uint8)
+        if self._responses.readinto(data.data) != len(data):
+            raise ConnectionError("the parley process has ended")
+        bounds = itertools.pairwise(itertools.accumulate(response["Bytes"], initial=0))
+        return response | {"Arrays": [data[start:end] for start, end in bounds]}
 
 
-def _close(process: subprocess.Popen[bytes], connection: socket.socket, parent: int) -> None:
+def _close(process: subprocess.Popen[bytes], connection: socket.socket, responses: BufferedReader, parent: int) -> None:
+    responses.close()
     connection.close()
     if os.getpid() == parent:
         process.kill()
@@ -100,27 +120,27 @@ class Predictor:
         self._lock = threading.RLock()  # A signal handler may predict too.
         self.child: Child | None = None
 
-    def ask(self, model: Savable, options: Mapping[str, object], parts: Iterator[tuple[int, bytes]]) -> Any:
-        """Return the response for Arrow streams with their numbers of rows, or None if the command must run."""
+    def ask(self, model: Savable, options: Mapping[str, object], parts: Iterator[Part]) -> Any:
+        """Return the last response with the `Arrays` of bytes of all parts, or None if the command must run."""
         results: list[Any] = []
         response = None
         while some := list(itertools.islice(parts, REQUEST_PARTS)):
-            sizes = [{"Rows": rows, "Bytes": len(stream)} for rows, stream in some]
-            request = {**options, "Parts": sizes, "Notes": response["Notes"] if response else None}
-            response = self._request(model, request, b"".join(stream for _, stream in some))
+            described = [{"Form": p.form, "Rows": p.rows, "Bytes": [a.nbytes for a in p.arrays]} for p in some]
+            request = {**options, "Parts": described, "Notes": response["Notes"] if response else None}
+            response = self._request(model, request, [array for part in some for array in part.arrays])
             if response is None:
                 return None
-            results += response["Parts"]
-        return response and response | {"Parts": results}
+            results += response["Arrays"]
+        return response and response | {"Arrays": results}
 
-    def _request(self, model: Savable, request: dict[str, Any], streams: bytes) -> Any:
+    def _request(self, model: Savable, request: dict[str, Any], arrays: Sequence[memoryview]) -> Any:
         with self._lock:
             # It is put back only after a whole exchange, so no caller can read the response to an interrupted one.
             child, self.child = self.child, None
             try:
                 if child is None or child.parent != os.getpid():  # A fork in C code runs no hooks.
                     child = Child()
-                response = child.ask(model, request, streams)
+                response = child.ask(model, request, arrays)
                 self.child = child
                 return response
             except OSError:

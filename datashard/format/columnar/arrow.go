@@ -153,6 +153,11 @@ func arrowSparseType(t arrow.DataType) int {
 		element = t.Elem()
 	case *arrow.LargeListType:
 		element = t.Elem()
+	case *arrow.FixedSizeListType:
+		if t.Elem().ID() == arrow.FLOAT32 {
+			return float32VectorType
+		}
+		return otherType
 	default:
 		return otherType
 	}

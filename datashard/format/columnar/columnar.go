@@ -21,7 +21,8 @@ import (
 
 // Schema says what a file holds. A sparse file has the columns label (float32; in Arrow also float64),
 // weight and exposure (float32) if it needs them, indices (list of uint32) and
-// values (list of float32) and no others. Every other file is a table.
+// values (list of float32) and no others. In Arrow, values may instead be a list of a fixed size with a value for each
+// of the Columns, without indices. Every other file is a table.
 type Schema struct {
 	Sparse bool
 	// ZeroBased is false where the indices of the file count from 1. It is kept
@@ -104,6 +105,7 @@ type rowSource interface {
 // File is an open file. Its rows are read once, in order.
 type File struct {
 	cells  table.Batch // of sparse rows
+	labels []float64   // of these, unrounded
 	lists  []int       // the fields of ReadLists
 	name   string
 	in     *inputFile

@@ -3,6 +3,7 @@ package columnar
 import (
 	"encoding/json"
 	"math"
+	"slices"
 	"strconv"
 
 	"parley/internal/param"
@@ -39,13 +40,15 @@ const (
 	float64Type // of labels alone
 	uint32ListType
 	float32ListType
+	float32VectorType // a list of a fixed size
 	otherType
 )
 
 // sparseLayout finds the columns of a sparse file by name and type; ok is false
-// if the file is a table.
-func sparseLayout(fields []Field, types []int) (at sparseColumns, ok bool) {
+// if the file is a table. Only a file that declares its number of columns may have dense rows, which lack indices.
+func sparseLayout(fields []Field, types []int, hasColumns bool) (at sparseColumns, ok bool) {
 	at = sparseColumns{label: -1, weight: -1, exposure: -1, indices: -1, values: -1}
+	dense := false
 	for i, field := range fields {
 		place, want := &at.label, float32Type
 		switch field.Name {
@@ -61,6 +64,9 @@ func sparseLayout(fields []Field, types []int) (at sparseColumns, ok bool) {
 			place, want = &at.indices, uint32ListType
 		case "values":
 			place, want = &at.values, float32ListType
+			if dense = hasColumns && types[i] == float32VectorType; dense {
+				want = float32VectorType
+			}
 		default:
 			return at, false
 		}
@@ -69,22 +75,22 @@ func sparseLayout(fields []Field, types []int) (at sparseColumns, ok bool) {
 		}
 		*place = i
 	}
-	return at, at.label >= 0 && at.indices >= 0 && at.values >= 0
+	return at, at.label >= 0 && at.values >= 0 && dense == (at.indices < 0)
 }
 
 // finish completes the schema once its fields are known: it detects a sparse file, makes the column names unique, and
 // applies the file's key-value metadata.
 func (f *File) finish(types []int, metadata func(key string) (string, bool)) {
-	f.layout, f.schema.Sparse = sparseLayout(f.schema.Fields, types)
+	text, _ := metadata(columnsKey)
+	if n, err := strconv.ParseInt(text, 10, 64); err == nil && n > 0 {
+		f.schema.Columns = n
+	}
+	f.layout, f.schema.Sparse = sparseLayout(f.schema.Fields, types, f.schema.Columns > 0)
 	f.nameAll()
 	base, _ := metadata(zeroBasedKey)
 	f.schema.ZeroBased = base != "false"
 	if pandas, ok := metadata("pandas"); ok {
 		f.applyPandasMetadata(pandas)
-	}
-	text, _ := metadata(columnsKey)
-	if n, err := strconv.ParseInt(text, 10, 64); err == nil && n > 0 {
-		f.schema.Columns = n
 	}
 	if index, ok := metadata(indexKey); ok {
 		f.applyPandasMetadata(index)
@@ -97,19 +103,28 @@ func (f *File) finish(types []int, metadata func(key string) (string, bool)) {
 	}
 }
 
-// ExactLabel returns the unrounded label of a row of the last NextSparse batch, if the file stores labels as float64.
-// It returns false otherwise, and for the label 0, which needs no rounding.
-func (f *File) ExactLabel(row int) (float64, bool) {
-	if !f.layout.exact {
-		return 0, false
+// ExactLabel returns the label of a row of the last NextSparse batch, before it was rounded to float32.
+func (f *File) ExactLabel(row int) float64 { return f.labels[row] }
+
+// HasExactLabels reports whether the labels of a sparse file may have more digits than a float32.
+func (f *File) HasExactLabels() bool { return f.layout.exact }
+
+// base returns the index that a sparse file gives to the first column.
+func (f *File) base() uint32 {
+	if f.schema.ZeroBased {
+		return 0
 	}
-	return f.cells.Columns[0].Numbers[row], f.cells.Columns[0].Numbers[row] != 0
+	return 1
 }
 
 const misfitNull = "a value is null, which sparse rows do not support: remove the row or the column"
 
 // nextSparse appends the next batch of a sparse file to dst, which is empty.
 func (f *File) nextSparse(dst *batch.CSR) error {
+	f.labels = f.labels[:0]
+	if s, ok := f.src.(*arrowSource); ok {
+		return s.nextSparse(dst)
+	}
 	at := f.layout
 	f.ReadLists(at.indices)
 	f.ReadLists(at.values)
@@ -144,41 +159,64 @@ func (f *File) nextSparse(dst *batch.CSR) error {
 // add checks row i of f.cells, and appends it to dst.
 func (f *File) add(dst *batch.CSR, i int) error {
 	row, cells := dst.FirstRow+int64(i), f.cells.Columns
-	var scalars [3]float32
-	for k, name := range []string{"label", "weight", "exposure"} {
-		if []int{f.layout.label, f.layout.weight, f.layout.exposure}[k] < 0 {
-			continue
+	err := f.addScalars(dst, i, func(column, i int) (float64, bool) {
+		c := &cells[slices.Index([]int{f.layout.label, f.layout.weight, f.layout.exposure}, column)]
+		if c.IsMissing(i) || c.Kind != table.Number {
+			return 0, false
 		}
-		if cells[k].IsMissing(i) || cells[k].Kind != table.Number {
-			return f.invalid(row, "%s", misfitNull)
-		}
-		if scalars[k] = float32(cells[k].Numbers[i]); !finite(scalars[k]) {
-			return f.invalid(row, "the %s %v is not finite: remove the row", name, scalars[k])
-		}
+		return c.Numbers[i], true
+	})
+	if err != nil {
+		return err
 	}
 	indices, values := Numbers(cells[3].Cell(i)), Numbers(cells[4].Cell(i))
-	switch dense := cells[3].IsMissing(i); {
-	case cells[4].IsMissing(i), dense && !f.layout.spark:
+	dense := cells[3].IsMissing(i)
+	if cells[4].IsMissing(i) || dense && !f.layout.spark {
 		return f.invalid(row, "%s", misfitNull)
-	case !dense && len(indices) != len(values):
-		return f.invalid(row, "%d indices, but %d values: give one value for each index", len(indices), len(values))
 	}
-	dst.Labels = append(dst.Labels, scalars[0])
-	if f.layout.weight >= 0 {
-		dst.Weights = append(dst.Weights, scalars[1])
-	}
-	if f.layout.exposure >= 0 {
-		dst.Exposure = append(dst.Exposure, scalars[2])
+	if !dense && indices == nil {
+		indices = []float64{}
 	}
 	return f.addColumns(dst, row, indices, values)
 }
 
-// addColumns checks and appends the nonzeros of a row. A dense vector has no indices.
-func (f *File) addColumns(dst *batch.CSR, row int64, indices, values []float64) error {
-	base := uint32(1)
-	if f.schema.ZeroBased {
-		base = 0
+// addScalars checks and appends the label, the weight and the exposure of row i of a batch. cell returns the number
+// that the row has in a column of the file, unless it is null.
+func (f *File) addScalars(dst *batch.CSR, i int, cell func(column, i int) (float64, bool)) error {
+	add := func(to *[]float32, name string, column int) (float64, error) {
+		x, valid := cell(column, i)
+		if !valid {
+			return 0, f.invalid(dst.FirstRow+int64(i), "%s", misfitNull)
+		}
+		if !finite(float32(x)) {
+			return 0, f.invalid(dst.FirstRow+int64(i), "the %s %v is not finite: remove the row", name, float32(x))
+		}
+		*to = append(*to, float32(x))
+		return x, nil
 	}
+	var label float64
+	var err error
+	if f.layout.label >= 0 {
+		label, err = add(&dst.Labels, "label", f.layout.label)
+	} else {
+		dst.Labels = append(dst.Labels, 0)
+	}
+	f.labels = append(f.labels, label)
+	if err == nil && f.layout.weight >= 0 {
+		_, err = add(&dst.Weights, "weight", f.layout.weight)
+	}
+	if err == nil && f.layout.exposure >= 0 {
+		_, err = add(&dst.Exposure, "exposure", f.layout.exposure)
+	}
+	return err
+}
+
+// addColumns checks and appends the nonzeros of a row. The indices of a dense vector of Spark are nil.
+func (f *File) addColumns(dst *batch.CSR, row int64, indices, values []float64) error {
+	if indices != nil && len(indices) != len(values) {
+		return f.invalid(row, "%d indices, but %d values: give one value for each index", len(indices), len(values))
+	}
+	base := f.base()
 	last := int64(-1)
 	for i, x := range values {
 		stored := float64(i)

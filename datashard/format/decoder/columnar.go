@@ -2,10 +2,7 @@ package decoder
 
 import (
 	"bufio"
-	"bytes"
 	"context"
-	"errors"
-	"io"
 	"slices"
 
 	"parley/datashard/columnuse"
@@ -14,7 +11,7 @@ import (
 	"parley/datashard/format/csv"
 	"parley/datashard/format/document"
 	"parley/datashard/format/fileheader"
-	"parley/datashard/format/libsvm"
+	"parley/datashard/format/sparseblock"
 	"parley/datashard/format/vectorcell"
 	"parley/datashard/location"
 	"parley/datashard/rawfile"
@@ -26,11 +23,9 @@ import (
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/rows/batch"
-	"parley/internal/rows/table"
 )
 
-// openColumnar decodes a split of an Arrow or Parquet file. Sparse rows become libsvm text.
+// openColumnar decodes a split of an Arrow or Parquet file.
 func (d *Decoder) openColumnar(ctx context.Context, f *rawfile.File, id plan.SplitID) (*rowindex.OpenSplit, error) {
 	c, err := d.Stored.Columnar(f.Random(), f.Size, f.Path)
 	if err != nil {
@@ -171,59 +166,34 @@ func (d *Decoder) columnsOf(schema columnar.Schema, path string) (*chosenColumns
 	return c, nil
 }
 
-// openSparse converts the sparse rows of a file to libsvm text.
+// openSparse decodes the sparse rows of a file.
 func (d *Decoder) openSparse(ctx context.Context, c *columnar.File, wide vectorcell.WideColumns, id plan.SplitID,
 	f *rawfile.File) (*rowindex.OpenSplit, error) {
-	var u fileheader.Unpacked
-	write := func(w *bufio.Writer) (err error) {
-		u, err = d.unpackSparse(ctx, c, wide, f.Path, w)
-		return err
+	schema := c.Schema()
+	has := func(name string) bool { return wide.Vector == "" && columnar.PositionOf(schema.Fields, name) >= 0 }
+	if has("exposure") {
+		return nil, param.Errorf(param.Invalid, "%s: the exposure column of sparse rows is not supported: remove it",
+			f.Path)
 	}
-	settings := []any{d.Policy.LabelBits(), wide, d.Policy.Keep, d.Policy.Spec.Label}
-	text, err := d.convertOnce(conversion{id: id, size: f.Size, index: &u, settings: settings, write: write})
+	h := &fileheader.Header{Cells: sparseblock.Columns}
+	h.Unpacked = fileheader.Unpacked{Format: "libsvm", SparseBlocks: true, ZeroBased: schema.ZeroBased,
+		Weighted: has("weight"), Columns: schema.Columns, Schema: wide.All, Wide: wide}
+	if wide.Vector != "" {
+		h.Cells += len(d.Policy.Keep)
+	}
+	layout := rowindex.SparseLayout{Base: h.Unpacked.Base(), Weighted: h.Unpacked.Weighted,
+		AsText: d.Policy.Spec.Rules.IsFrozen() && !d.LocalHash, ExactLabels: d.Policy.LabelBits() == 64}
+	checkLabels := func(labels []float32) error { return d.Policy.CheckWideLabels(wide, f.Path, labels) }
+	index := new(rowindex.TableIndex)
+	data, err := d.convertOnce(conversion{id: id, size: f.Size, index: index,
+		settings: []any{layout, wide, d.Policy.Keep, d.Policy.Spec.Label},
+		write:    func(w *bufio.Writer) error { return index.WriteSparse(ctx, c, layout, checkLabels, w) }})
 	if err != nil {
 		return nil, err
 	}
-	return d.openText(ctx, text, u, 0)
-}
-
-// unpackSparse writes libsvm text, with a weight after each label if the file has weights.
-func (d *Decoder) unpackSparse(ctx context.Context, c *columnar.File, wide vectorcell.WideColumns, path string,
-	to io.Writer) (fileheader.Unpacked, error) {
-	s := c.Schema()
-	u := fileheader.Unpacked{Format: "libsvm", ZeroBased: s.ZeroBased, Columns: s.Columns, Schema: wide.All, Wide: wide}
-	if wide.Vector == "" && slices.ContainsFunc(s.Fields, func(f columnar.Field) bool { return f.Name == "exposure" }) {
-		return u, param.Errorf(param.Invalid, "%s: the exposure column of sparse rows is not supported: remove it",
-			path)
-	}
-	base, weighted := format.SparseText(s)
-	u.Weighted = weighted && wide.Vector == ""
-	var rows batch.CSR
-	var line []byte
-	for {
-		if ctx.Err() != nil {
-			return u, context.Cause(ctx)
-		}
-		err := c.NextSparse(&rows)
-		if errors.Is(err, io.EOF) {
-			return u, nil
-		}
-		if err == nil && rows.FirstRow == 0 {
-			err = d.Policy.CheckWideLabels(wide, path, rows.Labels)
-		}
-		if err != nil {
-			return u, err
-		}
-		for i := range rows.Rows() {
-			line = libsvm.AppendWeighted(line[:0], &rows, i, base, u.Weighted)
-			if x, ok := c.ExactLabel(i); ok && d.Policy.LabelBits() == 64 {
-				line = slices.Replace(line, 0, bytes.IndexAny(line, " \n"), table.AppendNumber(nil, x)...)
-			}
-			if _, err := to.Write(vectorcell.AppendKept(line, c.Kept(), i)); err != nil {
-				return u, err
-			}
-		}
-	}
+	s := &rowindex.OpenSplit{Header: h, Data: data}
+	s.Table = index.Split(s)
+	return s, nil
 }
 
 // openDocuments decodes a group of documents.

@@ -8,6 +8,7 @@ import (
 	"parley/datashard/columnuse"
 	"parley/datashard/format"
 	"parley/datashard/format/columnar"
+	"parley/datashard/format/libsvm"
 	"parley/datashard/format/vectorcell"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
@@ -17,8 +18,8 @@ import (
 // Unpacked describes a binary file that was decoded or converted to text.
 type Unpacked struct {
 	Format    string            `json:",omitempty"` // of the result: libsvm or typed
-	ZeroBased bool              `json:",omitempty"` // of libsvm text
-	Weighted  bool              `json:",omitempty"` // libsvm text with a weight after the label
+	ZeroBased bool              `json:",omitempty"` // of the ids of sparse rows
+	Weighted  bool              `json:",omitempty"` // sparse rows have weights
 	Columns   int64             `json:",omitempty"` // the declared width of sparse rows, or 0
 	Pixels    int64             `json:",omitempty"` // per image, or 0
 	Schema    []string          `json:",omitempty"` // all columns of a table, also those that are not read
@@ -30,11 +31,25 @@ type Unpacked struct {
 
 	Declared map[string]table.Declared `json:",omitempty"` // for the fit of a user's model
 
+	// SparseBlocks says that the rows mean the same as libsvm text, but are in the blocks of package sparseblock.
+	SparseBlocks bool `json:",omitempty"`
+
 	Wide vectorcell.WideColumns `json:",omitzero"` // zero unless a wide vector gives the sparse rows
 
 	Categorical []string `json:",omitempty"` // columns that the file marks as categorical
 	Periods     []string `json:",omitempty"` // those that had a period dtype
 	Tags        []string `json:",omitempty"` // those with lists of strings
+}
+
+// InBlocks reports whether the rows are in the blocks of package table, and not lines of text.
+func (u *Unpacked) InBlocks() bool { return u.Format == format.Typed.Name || u.SparseBlocks }
+
+// Base returns the id of the first column of sparse rows.
+func (u *Unpacked) Base() libsvm.Base {
+	if u.ZeroBased {
+		return libsvm.ZeroBased
+	}
+	return libsvm.OneBased
 }
 
 // FormatOfRows returns the format of a file's data once it is opened. stored is that of the file itself.

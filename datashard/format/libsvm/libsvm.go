@@ -41,9 +41,6 @@ type Parser struct {
 	Unlabeled bool
 	// Queries accepts and skips a token qid:DIGITS before the features.
 	Queries bool
-	// Weighted expects a row weight after each label. Standard libsvm has none, but the text that other formats are
-	// converted to may.
-	Weighted bool
 
 	order    []uint64 // a row's features, with the id or hashed column in the high bits and the value in the low
 	sorter   batch.RowSorter
@@ -69,9 +66,6 @@ func (p *Parser) Parse(dst *batch.CSR, at *table.RowOffsets, bad *table.BadRows,
 			code, reason := p.explain(text[i : i+end])
 			bad.Mark(rows, code, reason)
 			dst.Labels, dst.Offsets = append(dst.Labels, 0), append(dst.Offsets, uint32(len(dst.Columns)))
-			if p.Weighted {
-				dst.Weights = append(dst.Weights[:rows], 1)
-			}
 			next = i + end + 1
 		}
 		if at != nil {
@@ -111,9 +105,6 @@ func (p *Parser) row(dst *batch.CSR, text []byte, i int) int {
 		return next
 	}
 	label, i := p.label(text, i)
-	if i >= 0 && p.Weighted {
-		i = weight(dst, text, i)
-	}
 	if i < 0 {
 		return -1
 	}
@@ -183,15 +174,6 @@ func (p *Parser) bareLabel(text []byte, i int) (float32, int) {
 		}
 	}
 	return decimal.Float32(text, i)
-}
-
-// weight parses the weight at text[i].
-func weight(dst *batch.CSR, text []byte, i int) int {
-	w, i := decimal.Float32(text, decimal.SkipBlanks(text, i))
-	if i >= 0 {
-		dst.Weights = append(dst.Weights[:len(dst.Labels)], w)
-	}
-	return i
 }
 
 // lineEnd returns the start of the next line if nothing but a comment is left

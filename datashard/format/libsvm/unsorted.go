@@ -19,9 +19,6 @@ type unsortedFeature struct {
 // line, or a negative number if this one is malformed. Starting over keeps the fast path, row, free of extra state.
 func (p *Parser) reparse(dst *batch.CSR, text []byte, i int) int {
 	label, i := p.label(text, decimal.SkipBlanks(text, i))
-	if p.Weighted {
-		i = weight(dst, text, i)
-	}
 	return p.unsorted(dst, label, text, i)
 }
 

@@ -10,19 +10,7 @@ import (
 // Append appends row i of rows as a line; weights and exposures are not part of
 // the format. What it writes reads back as the same bits.
 func Append(dst []byte, rows *batch.CSR, i int, base Base) []byte {
-	return AppendWeighted(dst, rows, i, base, false)
-}
-
-// AppendWeighted is Append with the row's weight after the label, as
-// Parser.Weighted reads it.
-func AppendWeighted(dst []byte, rows *batch.CSR, i int, base Base, weighted bool) []byte {
 	dst = decimal.AppendFloat32(dst, rows.Labels[i])
-	switch {
-	case weighted && rows.Weights == nil:
-		dst = append(dst, " 1"...)
-	case weighted:
-		dst = decimal.AppendFloat32(append(dst, ' '), rows.Weights[i])
-	}
 	for j := rows.Offsets[i]; j < rows.Offsets[i+1]; j++ {
 		dst = append(dst, ' ')
 		dst = strconv.AppendUint(dst, uint64(rows.Columns[j])+uint64(base), 10)

@@ -100,13 +100,13 @@ func (f *Fit) Warnings() []param.Warning {
 }
 
 // AddSparseLabels counts the labels of the rows that AddSparse has counted, as they are written.
-func (f *Fit) AddSparseLabels(rows *batch.CSR, bad *table.BadRows, first BatchOrigin, texts feature.SparseLabels) {
+func (f *Fit) AddSparseLabels(rows *batch.CSR, bad *table.BadRows, first BatchOrigin, exact feature.SparseLabels) {
 	if f.plan.spec.Target == NoTarget {
 		return
 	}
 	for row, label := range rows.Labels {
 		if (f.plan.spec.Target != ForClasses || feature.IsClassCode(float64(label))) && !bad.Has(row) {
-			x, cell := texts.Exact(rows, row)
+			x, cell := exact(row)
 			f.fitAt(first.position(row)).labels.addExact(x, cell, 1, batch.Weight(rows.Weights, row) != 0, first, row)
 		}
 	}

@@ -9,7 +9,12 @@
 // for concurrent use.
 package batch
 
-import "slices"
+import (
+	"math"
+	"slices"
+
+	"parley/internal/linalg"
+)
 
 // CSR has some rows with labels, in compressed sparse row form. Row i has the label
 // Labels[i]. Its nonzeros are Offsets[i] to Offsets[i+1] of Columns and Values, with
@@ -222,4 +227,23 @@ func growExactly[T any](s []T, n int) []T {
 		return s
 	}
 	return append(make([]T, 0, len(s)+n), s...)
+}
+
+// AppendDense appends the nonzeros of a row that has a value for each column, and its offset, but no label. c must have
+// its first offset.
+func (c *CSR) AppendDense(row []float32) {
+	first := len(c.Values)
+	c.Columns = slices.Grow(c.Columns, len(row))
+	c.Values = slices.Grow(c.Values, len(row))
+	columns := c.Columns[first:][:len(row)]
+	values := c.Values[first:][:len(row)]
+	n := 0
+	for column, x := range row { // without a branch, which would be mispredicted where zeros are common
+		columns[n] = uint32(column)
+		values[n] = x
+		n += linalg.OneIf(math.Float32bits(x)<<1 != 0)
+	}
+	c.Columns = c.Columns[:first+n]
+	c.Values = c.Values[:first+n]
+	c.Offsets = append(c.Offsets, uint32(first+n))
 }

@@ -29,6 +29,7 @@ const (
 	notUTF8    = 4 // some cell is not valid UTF-8
 	hasCodes   = 8
 	isFloat32  = 16
+	isBinary   = 32
 )
 
 var le = binary.LittleEndian
@@ -90,7 +91,9 @@ func (c *Column) appendBlock(dst []byte, from, to int, narrow bool) []byte {
 	switch c.Kind {
 	case Text:
 		dst, width = appendTexts(dst, c.Text, c.Start[from:to], c.End[from:to], missing)
-		if !isASCII(dst[values+width*(to-from):]) && !c.isUTF8(from, to) {
+		if c.Binary {
+			dst[header+1] |= isBinary
+		} else if !isASCII(dst[values+width*(to-from):]) && !c.isUTF8(from, to) {
 			dst[header+1] |= notUTF8
 		}
 	case Number:

@@ -73,6 +73,7 @@ func (b *Batch) readColumn(c *Column, data []byte, rows, from, to int) (flags by
 	flags, width := data[1], int(data[2])
 	c.Kind, c.Zone, c.Codes, data = Kind(data[0]), "", nil, data[columnHeaderSize:]
 	c.Text, c.Start, c.End, c.Numbers, c.Times = nil, c.Start[:0], c.End[:0], c.Numbers[:0], c.Times[:0]
+	c.Binary = flags&isBinary != 0
 	if flags&hasCodes != 0 && len(data) > 0 {
 		return b.readCoded(c, data[1:], 1+width+int(data[0])<<8, rows, from, to)
 	}

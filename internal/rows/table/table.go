@@ -89,6 +89,8 @@ type Column struct {
 	// Zone is what the schema of a typed file says of times, which are given in UTC: the name or
 	// the offset of their zone, or WallClock. It is empty for other columns.
 	Zone string
+	// Binary says that the cells of a Text column may have any bytes, so that a block does not check them for UTF-8.
+	Binary bool
 	// Declared is set only in the batches from which the inputs of a user's model are fitted.
 	Declared Declared
 

@@ -37,41 +37,60 @@ func findTimeline(sample *choice.Sample, spans []feature.Span) (*timeline, error
 	if j.Data.Split != nil || j.Data.NoSplit || j.Data.Rules.IsFrozen() || !isAuto(j, "model.trees") {
 		return nil, nil
 	}
-	i := slices.IndexFunc(spans, func(s feature.Span) bool { return s.Numeric && s.Time && datesRows(sample.Rows, s) })
-	tested := sample.SampleTest != nil && !sample.Train.Sparse
-	if i < 0 && tested && !sample.Expanded {
-		// A plain number counts as a time only if the rows drift with it, and the test rows continue it.
-		drifting := selfcheck.DriftingColumn(j, sample.Sample, spans, sample.Train.Rows)
-		i = slices.IndexFunc(spans, func(s feature.Span) bool { return s.Numeric && s.Column == drifting })
-	}
-	if i < 0 {
-		return nil, nil
-	}
-	times := timesOf(sample.Rows, spans[i])
-	if tested {
-		test, err := sample.SampleTest(testRows)
-		if err != nil {
+	var test *batch.CSR
+	if sample.SampleTest != nil && !sample.Train.Sparse {
+		var err error
+		if test, err = sample.SampleTest(testRows); err != nil {
 			return nil, err
 		}
-		if later := timesOf(test, spans[i]); len(later) == 0 || !coltype.AreLater(later.quantile, times.quantile) {
-			return nil, nil
-		}
+	}
+	i, times := datingFeature(sample.Rows, spans)
+	if i < 0 && test != nil && !sample.Expanded {
+		i, times = driftingFeature(sample, test, spans)
+	}
+	if i < 0 || test != nil && !timesOf(test, spans[i]).follow(times) {
+		return nil, nil
 	}
 	// Trees that end at some time would break a constraint on it.
-	return newTimeline(spans[i].Column, i, times, tested || spans[i].Monotone != 0), nil
+	return newTimeline(spans[i].Column, i, times, test != nil || spans[i].Monotone != 0), nil
 }
 
-// datesRows reports whether a feature of datetimes could be the timestamp of some rows.
-func datesRows(rows *batch.CSR, span feature.Span) bool {
-	times, weighted := timesOf(rows, span), 0
+// datingFeature returns the first feature of datetimes that could be the timestamp of some rows, with its values, or -1.
+func datingFeature(rows *batch.CSR, spans []feature.Span) (int, sortedTimes) {
+	weighted := 0
 	for i := range rows.Rows() {
 		if batch.Weight(rows.Weights, i) > 0 {
 			weighted++
 		}
 	}
-	return coltype.Datetimes{Name: span.Column, Values: int64(len(times)), Missing: int64(weighted - len(times)),
-		Distinct:      int64(len(slices.Compact(slices.Clone(times)))),
-		LowerQuartile: times.quantile(0.25), UpperQuartile: times.quantile(0.75), Latest: times.quantile(1)}.DatesRows()
+	for i, span := range spans {
+		if !span.Numeric || !span.Time {
+			continue
+		}
+		times := timesOf(rows, span)
+		column := coltype.Datetimes{Name: span.Column, Values: int64(len(times)), Missing: int64(weighted - len(times)),
+			Distinct:      int64(len(slices.Compact(slices.Clone(times)))),
+			LowerQuartile: times.quantile(0.25), UpperQuartile: times.quantile(0.75), Latest: times.quantile(1)}
+		if column.DatesRows() {
+			return i, times
+		}
+	}
+	return -1, nil
+}
+
+// driftingFeature returns the plain number that the training rows drift with, and its values, or -1.
+func driftingFeature(sample *choice.Sample, test *batch.CSR, spans []feature.Span) (int, sortedTimes) {
+	// Such a number counts as a time only if the test rows continue it, which is faster to rule out than a drift.
+	continued := func(s feature.Span) bool { return s.Numeric && timesOf(test, s).follow(timesOf(sample.Rows, s)) }
+	if !slices.ContainsFunc(spans, continued) {
+		return -1, nil
+	}
+	drifting := selfcheck.DriftingColumn(sample.Job, sample.Sample, spans, sample.Train.Rows)
+	i := slices.IndexFunc(spans, func(s feature.Span) bool { return s.Numeric && s.Column == drifting })
+	if i < 0 {
+		return -1, nil
+	}
+	return i, timesOf(sample.Rows, spans[i])
 }
 
 // newTimeline returns the timeline of a feature with the sampled times, or nil if nearly all of them are equal.
@@ -145,4 +164,9 @@ func (t sortedTimes) quantile(share float64) float64 {
 		return 0
 	}
 	return float64(t[min(len(t)-1, int(share*float64(len(t))))])
+}
+
+// follow reports whether the times are later than the earlier ones, on the whole.
+func (t sortedTimes) follow(earlier sortedTimes) bool {
+	return len(t) > 0 && coltype.AreLater(t.quantile, earlier.quantile)
 }
