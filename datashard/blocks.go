@@ -75,7 +75,11 @@ func (l *Loader) sizeCache(blockBytes int64) {
 	// ReadOnce says that training reads each row only once. Typed rows are then converted faster than they are cached.
 	// Tiny shards are the exception, since reading a shard reads the whole typed blocks, of format.BlockRows rows, that
 	// it overlaps.
-	if l.source.ReadOnce && l.schema.format == format.Typed && plan.ShardRows(l.manifest.Rows) >= format.BlockRows/2 {
+	// The sparse rows of typed files are stored as they are used, unless they are hashed or weighted as terms.
+	spec := &l.source.Spec
+	ready := l.schema.unpacked.SparseBlocks && !l.distributed && spec.Hash == nil && spec.Text == nil
+	once := l.source.ReadOnce && l.schema.format == format.Typed
+	if (once || ready) && plan.ShardRows(l.manifest.Rows) >= format.BlockRows/2 {
 		l.diskCache = nil
 		l.bypassCache = true
 		l.shardsPerBlock = 1

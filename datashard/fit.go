@@ -1,6 +1,7 @@
 package datashard
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -33,6 +34,7 @@ type Fitter struct {
 	plan      *fitting.Plan // says which columns are read, and which statistics each needs
 	cacheKey  string        // the hash of all that the statistics depend on; empty if they are not cached
 	spareFits sync.Pool     // of *fitting.Fit that have been encoded, and whose memory can be reused
+	spareRows sync.Pool     // of *batch.CSR, for sparse rows that are not cached
 }
 
 // Fitter returns a fitter for the manifest of a scan. The errors are those of Scanner.Loader.
@@ -206,6 +208,12 @@ func (f *Fitter) addUnit(ctx context.Context, part *datastats.UnitStats, unit pl
 // if they need no transform and are not for other trainers. A cache block is the consecutive shards that Loader.Load
 // parses and caches together.
 func (f *Fitter) fitBlock(ctx context.Context, n int, fit *fitting.Fit) ([]plan.BadRow, error) {
+	if f.loader.bypassCache && f.loader.diskCache == nil { // nothing would keep the rows
+		rows, _ := f.spareRows.Get().(*batch.CSR)
+		rows, bad, err := f.loader.parseBlock(ctx, f.loader.blockShards(n), fit, cmp.Or(rows, new(batch.CSR)))
+		f.spareRows.Put(rows)
+		return bad, err
+	}
 	block, bad, err := f.loader.parseBlock(ctx, f.loader.blockShards(n), fit, new(batch.CSR))
 	// NeedsFit says that the features depend on the statistics, so that rows parsed now are not the final ones.
 	// distributed says that several trainers share the rows. keepBlock writes the block to the disk cache.

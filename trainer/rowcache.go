@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
@@ -46,6 +47,8 @@ type hostRowCache struct {
 	// widest is the largest number of columns of one of these workers.
 	widest int
 
+	// lastColumns has the columns of the nonzeros of the shard that was kept last.
+	lastColumns atomic.Pointer[[]uint32]
 	// buffers is a pool of *readBuffers.
 	buffers sync.Pool
 	mu      struct {

@@ -1,7 +1,9 @@
 package trainer
 
 import (
+	"bytes"
 	"encoding/binary"
+	"slices"
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
@@ -180,25 +182,40 @@ func (r *workerReader) readShards(mark func([]uint32)) error {
 	// keeps is false if the host has the rows as coded blocks too, and too little memory for both forms.
 	keeps := r.keepsShards()
 	for i, id := range r.shards {
-		spare := &r.loaded
-		// curvatures has an element for each shard that was kept. While all were, the next one is loaded into memory of
-		// its own, which the store can keep.
-		if keeps && len(r.curvatures) == i {
-			spare = nil
-		}
-		rows, err := r.assignment.Load(id, spare)
+		rows, err := r.assignment.Load(id, &r.loaded)
 		if err != nil {
 			return err
 		}
 		mark(rows.Columns)
-		if spare == nil {
-			r.items[i] = r.host.store.PutInMemory(&coded.Block{CSR: *rows})
+		// curvatures has an element for each shard that was kept. The next one is kept only while all were.
+		if keeps && len(r.curvatures) == i {
+			r.items[i] = r.host.store.PutInMemory(&coded.Block{CSR: r.copyToKeep(rows)})
 		}
 		if r.items[i] != nil {
 			r.curvatures = append(r.curvatures, nil)
 		}
 	}
 	return nil
+}
+
+// copyToKeep returns a copy of a shard that outlives the reader's buffers. The shards of a dense matrix all have the
+// same columns, so they share one list of them, which also stays in the processor's cache.
+func (c *hostRowCache) copyToKeep(rows *batch.CSR) batch.CSR {
+	kept := *rows
+	kept.Labels = slices.Clone(rows.Labels)
+	kept.Offsets = slices.Clone(rows.Offsets)
+	kept.Values = slices.Clone(rows.Values)
+	kept.Weights = slices.Clone(rows.Weights)
+	kept.Exposure = slices.Clone(rows.Exposure)
+	kept.Folds = slices.Clone(rows.Folds)
+	kept.Groups = slices.Clone(rows.Groups)
+	if last := c.lastColumns.Load(); last != nil && bytes.HasPrefix(buffer.View[byte](*last), buffer.View[byte](rows.Columns)) {
+		kept.Columns = slices.Clip((*last)[:len(rows.Columns)])
+		return kept
+	}
+	kept.Columns = slices.Clone(rows.Columns)
+	c.lastColumns.Store(new(kept.Columns))
+	return kept
 }
 
 // placesOf appends the places of some of the worker's columns.

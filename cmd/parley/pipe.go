@@ -9,6 +9,7 @@ import (
 	"math"
 	"os"
 	"os/signal"
+	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -24,12 +25,20 @@ import (
 )
 
 // pipeCommand is the process that keeps the models of the Python package loaded. Its protocol is private to
-// python/parley/_predictor.py, which is installed with this binary.
+// python/parley/_predictor.py, which is installed with this binary. Requests and responses are lines of JSON on the
+// standard streams. Their arrays are in a file in memory that both processes have open, one after the other from its
+// beginning.
 func pipeCommand() *cobra.Command {
-	c := &cobra.Command{Use: "pipe", Short: "Answer prediction requests of the Python package", Hidden: true}
-	c.RunE = func(*cobra.Command, []string) error {
+	c := &cobra.Command{Use: "pipe DESCRIPTOR", Short: "Answer prediction requests of the Python package", Hidden: true,
+		Args: cobra.ExactArgs(1)}
+	c.RunE = func(_ *cobra.Command, args []string) error {
 		signal.Reset() // there is nothing to shut down
-		p := &pipe{in: bufio.NewReader(os.Stdin), out: bufio.NewWriterSize(os.Stdout, 64<<10), models: map[int]*pipeModel{}}
+		descriptor, err := strconv.Atoi(args[0])
+		if err != nil {
+			return err
+		}
+		p := &pipe{in: bufio.NewReader(os.Stdin), out: json.NewEncoder(os.Stdout),
+			arrays: os.NewFile(uintptr(descriptor), "the shared arrays"), models: map[int]*pipeModel{}}
 		if err := p.serve(); !errors.Is(err, io.EOF) {
 			return err
 		}
@@ -38,7 +47,7 @@ func pipeCommand() *cobra.Command {
 	return c
 }
 
-// pipeRequest is a line of JSON. The arrays of all Parts follow it. A large input takes several requests.
+// pipeRequest comes with the arrays of all its Parts. A large input takes several requests.
 type pipeRequest struct {
 	scoring.Options
 	Parts    []pipePart
@@ -59,8 +68,8 @@ type pipePart struct {
 	Bytes []int // the size of each array
 }
 
-// pipeResponse is a line of JSON. For each part, the matrix of scoring.NumberScorer follows it, or the offsets, columns
-// and values of the features. A request that fails gets null without a reason: the client can run the ordinary command
+// pipeResponse comes with the matrix of scoring.NumberScorer for each part, or with the offsets, the columns and the
+// values of its features. A request that fails gets null without a reason: the client can run the ordinary command
 // to get the error message.
 type pipeResponse struct {
 	Bytes    []int         // the size of each array
@@ -71,7 +80,8 @@ type pipeResponse struct {
 // pipe is the state of the process.
 type pipe struct {
 	in     *bufio.Reader
-	out    *bufio.Writer
+	out    *json.Encoder
+	arrays *os.File
 	models map[int]*pipeModel // by their numbers
 	slots  []pipeSlot         // one for each part of a request
 }
@@ -122,12 +132,13 @@ func (p *pipe) read() (*pipeRequest, error) {
 		return nil, err
 	}
 	p.slots = buffer.Resize(p.slots, len(r.Parts))
+	arrays := io.NewSectionReader(p.arrays, 0, math.MaxInt64)
 	for i, part := range r.Parts {
 		input := buffer.Resize(p.slots[i].input, len(part.Bytes))
 		p.slots[i].input = input
 		for k, size := range part.Bytes {
 			input[k] = buffer.Resize(input[k], size)
-			if _, err := io.ReadFull(p.in, input[k]); err != nil {
+			if _, err := io.ReadFull(arrays, input[k]); err != nil {
 				return nil, err
 			}
 		}
@@ -155,15 +166,15 @@ func (p *pipe) model(r *pipeRequest) (*pipeModel, error) {
 
 // write sends a response, and the output of the slots unless that is nil.
 func (p *pipe) write(response *pipeResponse) error {
-	if err := json.NewEncoder(p.out).Encode(response); err != nil {
-		return err
-	}
+	arrays := io.NewOffsetWriter(p.arrays, 0)
 	for i := 0; response != nil && i < len(p.slots); i++ {
 		for _, array := range p.slots[i].output {
-			_, _ = p.out.Write(array) // Flush returns the error
+			if _, err := arrays.Write(array); err != nil {
+				return err
+			}
 		}
 	}
-	return p.out.Flush()
+	return p.out.Encode(response)
 }
 
 // answer scores the parts in parallel.

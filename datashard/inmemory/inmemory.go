@@ -21,10 +21,10 @@ var errNeedsLoader = errors.New("the rows are not valid rows of the model")
 type Reader struct {
 	Transform *feature.Transform // nil if rows are used unchanged
 
-	fields  []columnar.Field // the columns of the last rows
-	applier *feature.Applier // bound to fields
-	cells table.Batch // of the last rows, if they were a table
-	features batch.CSR // of the last rows
+	fields   []columnar.Field // the columns of the last rows
+	applier  *feature.Applier // bound to fields
+	cells    table.Batch      // of the last rows, if they were a table
+	features batch.CSR        // of the last rows
 }
 
 // ReadTable returns the features of an Arrow stream with a table of so many rows. It fails if a row is bad.

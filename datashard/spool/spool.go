@@ -33,6 +33,14 @@ func NewSpooler(tempDir string, memory, bomb int64, progress func()) *Spooler {
 	return p
 }
 
+// Expect says that the spools will have about so many bytes together. If the budget lacks room for them, they skip
+// memory, which they would only fill and then copy to disk.
+func (p *Spooler) Expect(bytes int64) {
+	if bytes > p.left.Load() {
+		p.exceeded.Store(true)
+	}
+}
+
 // tryReserve reserves n bytes, or reserves nothing and returns false.
 func (p *Spooler) tryReserve(n int64) bool {
 	if p.left.Add(-n) >= 0 {

@@ -5,6 +5,7 @@ import (
 	"math"
 	"strconv"
 
+	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
 )
@@ -93,11 +94,14 @@ func (b *State) fillOrdinary(f *Feature, prepared []float64, column uint32, colu
 	}
 	mean := math.Float32bits(float32(b.mean(f)))
 	columns, values = columns[:len(prepared)], values[:len(prepared)]
+	linalg.Standardize(values, prepared, center, scale)
+	bits := buffer.View[uint32](values)
 	var largest uint32
 	for row, x := range prepared {
-		v := math.Float32bits(float32((x - center) / scale))
+		v := bits[row]
 		v ^= (v ^ mean) & -uint32(bit(x != x))
-		columns[row], values[row] = columnIf(v<<1 != 0, column), math.Float32frombits(v)
+		columns[row] = columnIf(v<<1 != 0, column)
+		bits[row] = v
 		largest = max(largest, v<<1)
 	}
 	return largest>>1 < math.Float32bits(math.MaxFloat32)

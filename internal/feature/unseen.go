@@ -53,21 +53,26 @@ func (t *Transform) NewUnseen() *UnseenCounter {
 
 // Add counts the values of a row that the Transform has made.
 func (u *UnseenCounter) Add(rows *batch.CSR, row int) {
-	at, end := rows.Offsets[row], rows.Offsets[row+1]
-	for i, c := range u.Columns {
+	lo, hi := rows.Offsets[row], rows.Offsets[row+1]
+	columns := rows.Columns[lo:hi]
+	values := rows.Values[lo:hi]
+	counts := u.Counts[:len(u.Columns)]
+	at := 0
+	for i := range u.Columns {
+		c := &u.Columns[i]
 		if c.ids {
-			u.Counts[i] += countUnseenIDs(rows.Values[min(at+c.first, end):min(at+c.end, end)])
+			counts[i] += countUnseenIDs(values[min(c.first, hi-lo):min(c.end, hi-lo)])
 			continue
 		}
-		for at < end && rows.Columns[at] < c.first {
+		for at < len(columns) && columns[at] < c.first {
 			at++
 		}
 		var x float32
-		if at < end && rows.Columns[at] < c.end {
-			x = rows.Values[at]
+		if at < len(columns) && columns[at] < c.end {
+			x = values[at]
 		}
 		if c.Numeric && (x <= c.low || x >= c.high) && !slices.Contains(c.infinite, x) || !c.Numeric && x == 0 {
-			u.Counts[i]++
+			counts[i]++
 		}
 	}
 }

@@ -112,13 +112,13 @@ func (m *Model) center(weights []float32) *centering {
 // only in the row's norm.
 func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float32, into *metric.Summary) {
 	k := m.topics
-	y := make([]float64, m.stride)
-	center := m.center(weights)
+	p := m.newProjector(rows, weights)
+	center := p.center
 	for i := range rows.Rows() {
 		if !keep(i) {
 			continue
 		}
-		unknown := m.transform(y, rows, i, weights, center)
+		y, unknown := p.project(rows, i)
 		into.Unknown += int64(unknown)
 		length := linalg.SumSquares(rows.Values[rows.Offsets[i]:rows.Offsets[i+1]])
 		if center != nil { // ‖x - μ‖² = ‖x‖² - ‖μ‖² - 2·μᵀ(x - μ)
@@ -163,28 +163,60 @@ func (m *Model) Dim() int { return m.topics }
 // Transform appends the vectors of the rows in topic space to dst, K elements each.
 // Weights are as in Evaluate.
 func (m *Model) Transform(dst []float64, rows *batch.CSR, weights []float32) []float64 {
-	center := m.center(weights)
+	p := m.newProjector(rows, weights)
+	dst = slices.Grow(dst, rows.Rows()*m.topics)
 	for i := range rows.Rows() {
-		at := len(dst)
-		dst = slices.Grow(dst, m.stride)[:at+m.topics]
-		m.transform(dst[at:at+m.stride], rows, i, weights, center)
+		y, _ := p.project(rows, i)
+		dst = append(dst, y[:m.topics]...)
 	}
 	return dst
 }
 
-// transform sets y to Vᵀ·x for row i. In a centered model it sets y to Vᵀ·(x - μ), followed by μᵀ(x - μ). It returns
-// the number of the row's nonzeros in unknown columns.
-func (m *Model) transform(y []float64, rows *batch.CSR, i int, weights []float32, center *centering) (unknown int) {
+// projector projects the rows of one batch.
+type projector struct {
+	// weights has a row of len(y) elements for each column.
+	weights []float32
+	// center is nil unless the model is centered.
+	center *centering
+	// y has the last result.
+	y []float64
+}
+
+// newProjector returns the projector for some rows. If they have far more values than the model has weights, it pads
+// each column's weights to the width of the fastest kernel. That changes no result.
+func (m *Model) newProjector(rows *batch.CSR, weights []float32) *projector {
+	const kernelWidth = 16
 	// All rows of the weights but the last two belong to columns.
-	index, values, unknown := rows.Known(i, len(weights)/m.stride-2)
+	p := &projector{weights: weights[:len(weights)-2*m.stride], center: m.center(weights)}
+	width := m.stride
+	if width%kernelWidth != 0 && 4*len(p.weights) <= len(rows.Values) {
+		width += kernelWidth - width%kernelWidth
+		padded := make([]float32, len(p.weights)/m.stride*width)
+		for column := range len(p.weights) / m.stride {
+			copy(padded[column*width:], p.weights[column*m.stride:][:m.stride])
+		}
+		p.weights = padded
+	}
+	p.y = make([]float64, width)
+	return p
+}
+
+// project returns Vᵀ·x for row i, which is valid until the next call. In a centered model it returns Vᵀ·(x - μ),
+// followed by μᵀ(x - μ). unknown is the number of the row's nonzeros in unknown columns.
+func (p *projector) project(rows *batch.CSR, i int) (y []float64, unknown int) {
+	const cachedWeights = 1 << 16 // so many stay in the processor's cache
+	y = p.y
+	index, values, unknown := rows.Known(i, len(p.weights)/len(y))
 	clear(y)
-	linalg.PrefetchRows(weights, index, m.stride)
+	if len(p.weights) > cachedWeights {
+		linalg.PrefetchRows(p.weights, index, len(y))
+	}
 	// This adds each value times its column's row of the weights. In a centered model, y[K] thus becomes μᵀ·x.
-	linalg.AddRows(y, index, values, weights)
-	if center != nil {
-		for j, x := range center.sums {
+	linalg.AddRows(y, index, values, p.weights)
+	if p.center != nil {
+		for j, x := range p.center.sums {
 			y[j] -= x
 		}
 	}
-	return unknown
+	return y, unknown
 }

@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 import pyarrow as pa
 import scipy.sparse
-from sklearn.utils import check_array
+from sklearn.utils import assert_all_finite, check_array
 
 from ._errors import InputError
 from ._predictor import Part
@@ -33,11 +33,11 @@ class Matrix:
 
     @classmethod
     def of(cls, rows: Any, labels: Any = None, allow_nan: bool = False) -> Matrix:
-        """Validate a user's matrix and labels."""
+        """Validate a user's matrix and labels. Without `allow_nan`, its values are checked when they are written."""
         reject_masked(rows)
         try:
             if (values := plain_row(rows, allow_nan)) is None:
-                finite = "allow-nan" if allow_nan else True
+                finite = "allow-nan" if allow_nan else False
                 values = check_array(rows, accept_sparse="csr", ensure_min_samples=0, ensure_all_finite=finite)
         except (TypeError, ValueError) as error:
             raise InputError(str(error)) from None
@@ -135,12 +135,16 @@ def _needs_float64(labels: Any) -> bool:
 
 def _singles(values: Any) -> Any:
     """Return an array as contiguous float32, which the binary can use."""
-    values = np.ascontiguousarray(values, np.float32)
-    if values.size and not -TOO_LARGE < values.min() <= values.max() < TOO_LARGE:
-        raise InputError(
-            f"the matrix has values of magnitude {TOO_LARGE:g} or more, which Parley treats as invalid: scale them"
-        )
-    return values
+    singles = np.ascontiguousarray(values, np.float32)
+    if singles.size == 0 or -TOO_LARGE < singles.min() <= singles.max() < TOO_LARGE:
+        return singles
+    try:
+        assert_all_finite(values)
+    except ValueError as error:
+        raise InputError(str(error)) from None
+    raise InputError(
+        f"the matrix has values of magnitude {TOO_LARGE:g} or more, which Parley treats as invalid: scale them"
+    )
 
 
 def _nonzeros(matrix: Any, rows: slice) -> tuple[Any, Any, Any]:

@@ -4,16 +4,17 @@ The child is only a cache. Where it has no answer, because of a bad row or becau
 command, which also words the errors. cmd/parley/pipe.go is the other side.
 """
 
+import contextlib
 import itertools
 import json
 import os
 import socket
 import subprocess
+import tempfile
 import threading
 import weakref
 from collections.abc import Iterator, Mapping, Sequence
-from io import BufferedReader
-from typing import Any, Literal, NamedTuple, Protocol
+from typing import IO, Any, Literal, NamedTuple, Protocol
 
 import numpy as np
 
@@ -24,8 +25,6 @@ from ._scratch import StrPath, scratch_directory
 REQUEST_PARTS = min(4 * (os.cpu_count() or 1), 32)
 # A child that is silent for so long is replaced.
 TIMEOUT_SECONDS = 30
-# A request of up to this size is sent in one piece, so that the child wakes up only once.
-JOINED_BYTES = 1 << 16
 
 
 class Part(NamedTuple):
@@ -47,12 +46,14 @@ class Child:
     """A `parley pipe` process. It exits when its socket is closed, so it cannot outlive this process."""
 
     def __init__(self) -> None:
+        self._arrays = _file_in_memory()
         self._socket, theirs = socket.socketpair()
         self._socket.settimeout(TIMEOUT_SECONDS)
         with theirs:
             theirs.setblocking(True)  # despite socket.setdefaulttimeout
             process = subprocess.Popen(
-                [binary(), "pipe"],
+                [binary(), "pipe", str(self._arrays.fileno())],
+                pass_fds=[self._arrays.fileno()],
                 stdin=theirs.fileno(),
                 stdout=theirs.fileno(),
                 stderr=subprocess.DEVNULL,
@@ -60,9 +61,8 @@ class Child:
                 start_new_session=True,  # Ctrl-C at a prompt is not meant for it.
             )
         self.pid, self.parent = process.pid, os.getpid()
-        self._responses = self._socket.makefile("rb")
         #: Ends the process. Garbage collection and the interpreter's exit call it too.
-        self.close = weakref.finalize(self, _close, process, self._socket, self._responses, self.parent)
+        self.close = weakref.finalize(self, _close, process, self._socket, self._arrays, self.parent)
         self._loaded: dict[weakref.ref[Savable], int] = {}
         self._collected: list[weakref.ref[Savable]] = []
         self._numbers = itertools.count()
@@ -78,25 +78,34 @@ class Child:
             return self._exchange(request | {"Model": number, "Load": str(scratch.absolute())}, arrays)
 
     def _exchange(self, request: Mapping[str, Any], arrays: Sequence[memoryview]) -> Any:
-        pieces: list[bytes | memoryview] = [json.dumps(request).encode() + b"\n", *arrays]
-        if sum(array.nbytes for array in arrays) <= JOINED_BYTES:
-            pieces = [b"".join(pieces)]
-        for piece in pieces:
-            self._socket.sendall(piece, getattr(socket, "MSG_NOSIGNAL", 0))
-        line = self._responses.readline()
-        if not line.endswith(b"\n"):
-            raise ConnectionError("the parley process has ended")
+        self._arrays.seek(0)
+        self._arrays.writelines(arrays)
+        self._arrays.flush()
+        self._socket.sendall(json.dumps(request).encode() + b"\n", getattr(socket, "MSG_NOSIGNAL", 0))
+        line = bytearray()
+        while not line.endswith(b"\n"):
+            if not (chunk := self._socket.recv(65536)):
+                raise ConnectionError("the parley process has ended")
+            line += chunk
         if (response := json.loads(line)) is None:
             return None
         data = np.empty(sum(response["Bytes"]), np.uint8)
-        if self._responses.readinto(data.data) != len(data):
-            raise ConnectionError("the parley process has ended")
+        if os.preadv(self._arrays.fileno(), [data.data], 0) != len(data):
+            return None
         bounds = itertools.pairwise(itertools.accumulate(response["Bytes"], initial=0))
         return response | {"Arrays": [data[start:end] for start, end in bounds]}
 
 
-def _close(process: subprocess.Popen[bytes], connection: socket.socket, responses: BufferedReader, parent: int) -> None:
-    responses.close()
+def _file_in_memory() -> IO[bytes]:
+    """Return a file without a name, through which arrays pass. A socket would wake the reader for each small piece."""
+    if hasattr(os, "memfd_create"):
+        return open(os.memfd_create("parley"), "wb")
+    return tempfile.TemporaryFile("wb")
+
+
+def _close(process: subprocess.Popen[bytes], connection: socket.socket, arrays: IO[bytes], parent: int) -> None:
+    with contextlib.suppress(OSError):  # It flushes what a failed request has left.
+        arrays.close()
     connection.close()
     if os.getpid() == parent:
         process.kill()

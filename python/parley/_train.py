@@ -158,7 +158,7 @@ def train(
         if local and "train" in prepared.in_memory:
             # The user's cache would fill with copies of rows that no later job asks for.
             flags.append(f"--data-dir={scratch / 'cache'}")
-            if not _needs_cache(job, scratch):
+            if not _needs_cache(job, scratch, is_matrix=prepared.in_memory["train"] is not None):
                 flags.append("--cache-limit=0")
         if temporary:
             output = str(overrides["output"])
@@ -237,11 +237,11 @@ def _check_without_output(cluster: str | None, resume: bool | None) -> None:
         )
 
 
-def _needs_cache(job: StrPath | Mapping[str, Any], scratch: Path) -> bool:
-    """Report whether parsed rows are worth caching on disk. Trees keep their own copy of the rows."""
-    model = job.get("model") if isinstance(job, Mapping) else None
-    kind = model.get("kind") if isinstance(model, Mapping) else model
-    return kind != "gbdt" or (scratch / "train.arrow").stat().st_size > UNCACHED_BYTES
+def _needs_cache(job: StrPath | Mapping[str, Any], scratch: Path, is_matrix: bool) -> bool:
+    """Report whether parsed rows are worth caching on disk. Those of a matrix need no parsing, unless they are text."""
+    if is_matrix and isinstance(job, Mapping) and not {"text", "hash"} & set(job.get("data") or ()):
+        return False
+    return (scratch / "train.arrow").stat().st_size > UNCACHED_BYTES
 
 
 def _host_list(hosts: str | Sequence[str]) -> str:

@@ -73,6 +73,8 @@ def test_matrices(matrix):
 @pytest.mark.filterwarnings("ignore::parley.ParleyWarning")
 def test_inputs_of_several_requests(homes, matrix, monkeypatch):
     monkeypatch.setattr("parley._predictor.REQUEST_PARTS", 2)
+    monkeypatch.setattr("parley._inputs.MAX_ROWS", 1024)
+    monkeypatch.setattr("parley._matrix.PART_VALUES", 100)
     X, y = homes
     X = X.assign(zone=pd.Categorical(np.arange(600) % 3), age=pd.to_timedelta(np.arange(600), "h"))
     fitted = Classifier().fit(X, np.digitize(y, [3, 5]))
@@ -146,4 +148,4 @@ def test_an_interrupted_request_leaves_no_response(line, monkeypatch):
 
 
 def test_the_child_ends_with_its_input(binary):
-    subprocess.run([binary, "pipe"], input=b'{"Rows"', check=True)
+    subprocess.run([binary, "pipe", "2"], input=b'{"Rows"', check=True)

@@ -20,6 +20,7 @@ type messageReader struct {
 	schema []byte     // for a file, the schema message until it has been returned
 	views  viewCounts // of the schema, once it was read
 	last   *ipc.Message
+	body   []byte // the memory of the last record batch, which the next one takes over
 }
 
 // Message returns the next message, io.EOF at the end. It is valid until the
@@ -36,11 +37,17 @@ func (m *messageReader) Message() (*ipc.Message, error) {
 	if size < 0 || size > m.in.size-body {
 		return nil, io.ErrUnexpectedEOF
 	}
-	if _, _, err := m.views.checkMessage(flatRoot(meta), size); err != nil {
+	header, _, err := m.views.checkMessage(flatRoot(meta), size)
+	if err != nil {
 		return nil, err
 	}
-	buffer := memory.NewResizableBuffer(m.mem)
-	buffer.Resize(int(size))
+	var buffer *memory.Buffer
+	if header == recordHeader { // a dictionary outlives its message
+		m.body = m.mem.Reallocate(int(size), m.body[:0])
+		buffer = memory.NewBufferBytes(m.body)
+	} else {
+		buffer = memory.NewBufferBytes(m.mem.Allocate(int(size)))
+	}
 	if _, err := m.in.ReadAt(buffer.Bytes(), body); err != nil && size > 0 {
 		return nil, err
 	}

@@ -81,6 +81,9 @@ func New(ctx context.Context, c Config) (d *Decoder, err error) {
 	d = &Decoder{Config: c, measured: map[string]table.ListLengths{}}
 	d.heads = &fileheader.Reader{Policy: c.Policy, Stored: c.Stored, Sizes: c.Sizes, Encoding: c.Encoding}
 	d.storedBytes = sync.OnceValue(func() int64 { return location.StoredBytes(d.Files) })
+	if c.Stored.Name == "arrow" { // decoded rows are about as large as these files
+		c.Spooler.Expect(d.storedBytes())
+	}
 	if c.Labels != "" {
 		d.number, err = d.numberLabel(ctx)
 	}

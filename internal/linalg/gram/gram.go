@@ -49,11 +49,17 @@ func New(hessian []float64, keys, outputs int) *Sum {
 
 func roundUp(n, unit int) int { return (n + unit - 1) / unit * unit }
 
-// Add adds a row with ascending columns. curvatures is the upper triangle of C, row by row.
+// Add adds a row with strictly ascending columns. curvatures is the upper triangle of C, row by row.
 func (s *Sum) Add(index []uint32, values []float32, curvatures ...float64) {
-	s.index, s.values = append(append(s.index[:0], index...), uint32(s.columns-1)), append(append(s.values[:0], values...), 1)
-	switch n := len(s.index); {
-	case s.outputs == 1 && 3*n < s.columns+2*tileColumns:
+	n := len(index) + 1
+	if s.outputs == 1 && 3*n >= s.columns+2*tileColumns {
+		s.addDenseSingle(index, values, curvatures[0])
+		return
+	}
+	s.index = append(append(s.index[:0], index...), uint32(s.columns-1))
+	s.values = append(append(s.values[:0], values...), 1)
+	switch {
+	case s.outputs == 1:
 		linalg.ScatterOuter(s.hessian, s.columns, s.index, s.values, curvatures[0])
 	case s.outputs > 1 && 2*n < s.columns:
 		scaled := s.scratch[:s.width]
@@ -70,19 +76,51 @@ func (s *Sum) Add(index []uint32, values []float32, curvatures ...float64) {
 // pair returns the rest of packed, starting at the entry for the columns i ≤ j.
 func (s *Sum) pair(i, j int) []float64 { return s.packed[(i*s.columns-i*(i+1)/2+j)*s.width:] }
 
+// addDense adds a row to the block of a model with several outputs.
 func (s *Sum) addDense(curvatures []float64) {
 	block, values := s.block[s.rows:], s.values[:len(s.index)]
 	for at, j := range s.index {
 		block[j*blockRows] = float64(values[at])
 	}
-	if s.outputs == 1 {
-		right, c := s.right[s.rows*tileColumns:], curvatures[0]
-		for at, j := range s.index {
-			right[j/tileColumns*tileColumns*blockRows+j%tileColumns] = c * float64(values[at])
+	copy(s.right[s.rows*s.width:], curvatures)
+	s.endRow()
+}
+
+// addDenseSingle adds a row to the block of a model with one output.
+func (s *Sum) addDenseSingle(index []uint32, values []float32, curvature float64) {
+	const stripSize = tileColumns * blockRows
+	block, right := s.block[s.rows:], s.right[s.rows*tileColumns:]
+	values = values[:len(index)]
+	at := 0
+	// The strips in which the row has every column need no indices.
+	for ; at+tileColumns <= len(index) && isRun(index[at:], at); at += tileColumns {
+		x := (*[tileColumns]float32)(values[at:])
+		b := (*[stripSize - blockRows + 1]float64)(block[at*blockRows:])
+		r := (*[tileColumns]float64)(right[at*blockRows:])
+		for j := 0; j < tileColumns; j += 4 {
+			x0, x1, x2, x3 := float64(x[j]), float64(x[j+1]), float64(x[j+2]), float64(x[j+3])
+			b[j*blockRows], b[(j+1)*blockRows], b[(j+2)*blockRows], b[(j+3)*blockRows] = x0, x1, x2, x3
+			r[j], r[j+1], r[j+2], r[j+3] = curvature*x0, curvature*x1, curvature*x2, curvature*x3
 		}
-	} else {
-		copy(s.right[s.rows*s.width:], curvatures)
 	}
+	put := func(j uint32, x float64) {
+		block[j*blockRows] = x
+		right[j/tileColumns*stripSize+j%tileColumns] = curvature * x
+	}
+	for ; at < len(index); at++ {
+		put(index[at], float64(values[at]))
+	}
+	put(uint32(s.columns-1), 1)
+	s.endRow()
+}
+
+// isRun reports whether the first tileColumns of some ascending columns are those from first on.
+func isRun(index []uint32, first int) bool {
+	return int(index[0]) == first && int(index[tileColumns-1]) == first+tileColumns-1
+}
+
+// endRow counts a row of the block, and multiplies the block if it is full.
+func (s *Sum) endRow() {
 	s.rows++
 	if s.rows == blockRows {
 		s.multiply()

@@ -3,6 +3,7 @@ package scaling
 import (
 	"slices"
 
+	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/objective"
 	"parley/internal/rows/batch"
@@ -173,9 +174,19 @@ func (r *RowScaler) center(out, rows *batch.CSR) {
 	columns := slices.Grow(out.Columns[:0], room)
 	values := slices.Grow(out.Values[:0], room)
 	var scaled []float32 // the scaled values of one row
+	var full *fullRow    // for the rows that have all columns
 	for i := range rows.Rows() {
 		own := rows.Columns[rows.Offsets[i]:rows.Offsets[i+1]]
 		raw := rows.Values[rows.Offsets[i]:rows.Offsets[i+1]]
+		if n := len(own); r.isFull(own) {
+			if full == nil || len(full.centers) != n {
+				full = r.newFullRow(n)
+			}
+			columns = append(columns, own...)
+			values = full.appendScaled(values, raw)
+			offsets = append(offsets, uint32(len(columns)))
+			continue
+		}
 		scaled = slices.Grow(scaled[:0], len(own))[:len(own)]
 		r.scaleAll(scaled, own, raw)
 		at := 0
@@ -193,4 +204,35 @@ func (r *RowScaler) center(out, rows *batch.CSR) {
 		offsets = append(offsets, uint32(len(columns)))
 	}
 	out.Offsets, out.Columns, out.Values = offsets, columns, values
+}
+
+// isFull reports whether a row has each column from 0 to its last one once, and these include all centered columns and
+// have their scales in the table.
+func (r *RowScaler) isFull(columns []uint32) bool {
+	n := uint32(len(columns))
+	return n > r.centered[len(r.centered)-1].Column && n <= r.tabled && columns[n-1] == n-1 && linalg.Ascending(columns)
+}
+
+// fullRow standardizes the rows of a dense matrix, without looking up each column.
+type fullRow struct{ centers, inverses []float64 }
+
+func (r *RowScaler) newFullRow(columns int) *fullRow {
+	f := &fullRow{make([]float64, columns), make([]float64, columns)}
+	for c := range f.inverses {
+		f.inverses[c] = r.inverses[r.pages[c/pageColumns]][c%pageColumns]
+	}
+	for _, c := range r.centered {
+		f.centers[c.Column] = c.Center
+	}
+	return f
+}
+
+// appendScaled appends the standardized values of a row.
+func (f *fullRow) appendScaled(dst, row []float32) []float32 {
+	dst = slices.Grow(dst, len(row))
+	scaled, centers, inverses := dst[len(dst):][:len(row)], f.centers[:len(row)], f.inverses[:len(row)]
+	for j, x := range row {
+		scaled[j] = float32((float64(x) - centers[j]) * inverses[j])
+	}
+	return dst[:len(dst)+len(row)]
 }

@@ -4,8 +4,8 @@
 //
 // # The algorithm
 //
-// The eigenvectors of AᵀA are the right singular vectors of A. AᵀA is never formed: its product with some vectors is a
-// sum over the rows, and so takes one pass, which the workers share.
+// The eigenvectors of AᵀA are the right singular vectors of A. The product of AᵀA with some vectors is a sum over
+// the rows, and so takes one pass, which the workers share. AᵀA itself is formed only if A has few columns.
 //
 //  1. Multiply. Workers multiply the newest block of a basis V, called the panel, by AᵀA. Repeated products span a
 //     Krylov space, which soon comes close to the leading eigenvectors. A block gains many vectors from each pass.
@@ -29,7 +29,8 @@
 //
 //   - solver.go has the settings, and the state that ranges and workers share. method.go and hooks.go connect the
 //     method to package method, through which the nodes get it.
-//   - worker.go has the trainers' half, hostWorkers, a trainer.FullBatch. gram.go computes its products.
+//   - worker.go has the trainers' half, hostWorkers, a trainer.FullBatch. gram.go computes its products,
+//     and narrow.go those of data with few columns.
 //   - Worker 0 decides in orthogonal.go (step 2), iterate.go and ritz.go (steps 3 and 4), and convergence.go and
 //     rank.go (steps 5 and 6), with the helpers of matrix.go.
 //   - server.go has the servers' half, rangeState, a ps.State. attachment.go has what it sends, and contribution.go

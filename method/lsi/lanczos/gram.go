@@ -39,6 +39,8 @@ type gramMultiplier struct {
 	weights []float32
 	// rowProducts is the memory of halfProduct.rowProducts, for all stripes of a panel.
 	rowProducts []float32
+	// matrix is AᵀA itself, once beginNarrow has formed it.
+	matrix *gramMatrix
 }
 
 // cachedRowBytes is the memory for cached rows that a trainer spends for each core, unless hostWorkers.cacheLimit has a
@@ -54,7 +56,7 @@ const maxCachedColumns = 1 << 16
 func newGramMultiplier(p *plan.Plan, a trainer.Assignment, most int64) (*gramMultiplier, error) {
 	g := &gramMultiplier{plan: p, shards: p.Pass(a.Worker())}
 	var last []*batch.CSR // the cached shards, in reverse order
-	for n := len(g.shards); n > 0; n-- {
+	for n := len(g.shards); n > 0 && most > 0; n-- {
 		rows, err := a.Load(g.shards[n-1], nil)
 		if err != nil {
 			return nil, err
@@ -187,6 +189,19 @@ func (g *gramMultiplier) begin(a trainer.Assignment, mean []float64, panel []flo
 	x.rowProducts = g.rowProducts[at:]
 	// Compute runs the function at once, and marks the trainer as busy meanwhile, so that it is not taken for stalled.
 	a.Compute(func() { x.multiplyCached(panel) })
+	return x, nil
+}
+
+// beginNarrow is begin by way of the Gram matrix, which its first call forms. No rows may be cached.
+func (g *gramMultiplier) beginNarrow(a trainer.Assignment, mean []float64, panel []float32, from, n int,
+	sums *trainer.BufferPool[float64]) (_ *halfProduct, err error) {
+	if g.matrix == nil {
+		if g.matrix, err = newGramMatrix(g.plan, a, mean); err != nil {
+			return nil, err
+		}
+	}
+	x := &halfProduct{gramMultiplier: g, from: from, n: n, trainingRows: g.matrix.rows, sum: sums.Get(len(panel))}
+	g.matrix.addProduct(x.sum, panel, n)
 	return x, nil
 }
 

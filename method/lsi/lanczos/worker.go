@@ -106,7 +106,7 @@ func (p *hostWorkers) Prepare(a trainer.Assignment) error {
 // memory, so all workers of the job then share a single cachedRowBytes.
 func (p *hostWorkers) cacheLimit(a trainer.Assignment) (int64, error) {
 	shards := p.Plan.Pass(a.Worker())
-	if len(shards) == 0 {
+	if len(shards) == 0 || isNarrow(p.Plan) {
 		return 0, nil
 	}
 	first, err := a.Load(shards[0], nil)
@@ -247,13 +247,17 @@ func (p *hostWorkers) multiply(a trainer.Assignment, totals []float32) (c *train
 		a.Compute(func() { x.finish(stripe{part[:size], width, p.productWords()}, int(span.Lo)/p.Plan.Width) })
 		return part
 	}
+	begin := g.begin
+	if isNarrow(p.Plan) && !p.precise {
+		begin = g.beginNarrow
+	}
 	var halves []*halfProduct
 	p.stripes(func(from, to int) {
 		if err != nil {
 			return
 		}
 		var x *halfProduct
-		x, err = g.begin(a, p.mean, p.panel[from*all:to*all], from, to-from, &p.sums)
+		x, err = begin(a, p.mean, p.panel[from*all:to*all], from, to-from, &p.sums)
 		if err != nil {
 			return
 		}
