@@ -24,7 +24,7 @@ import (
 //   - A header's Names are the columns that are read, and Cells is the number of cells in a row. It is Blank if the
 //     file is an empty part of a csv dataset, and has NoRows if the file has only a header.
 //   - Unpacked.Format is empty for text that is read as it is stored. It is "typed" for Parquet and Arrow files, which
-//     are decoded to blocks of columns, and "libsvm" for files that are converted to sparse rows.
+//     are decoded to blocks of columns, and "libsvm" for sparse rows, which may be in blocks too.
 //   - A vector is a cell with a list of numbers, whose elements become columns. A wide vector has too many elements for
 //     that, so its file is read as sparse rows.
 //   - A column's kind is the type that its file declares, such as a number or a time.
@@ -261,7 +261,7 @@ func (s *Schema) mergeUnpacked() error {
 		// ZeroBased and Weighted say that sparse rows count their ids from 0, and have a weight after the label. Pixels
 		// is the size of an image.
 		if u.Format != s.unpacked.Format || u.ZeroBased != s.unpacked.ZeroBased || u.Weighted != s.unpacked.Weighted ||
-			u.Pixels != s.unpacked.Pixels {
+			u.Pixels != s.unpacked.Pixels || u.Labeled != s.unpacked.Labeled {
 			return param.Errorf(param.Invalid, "%s: has a different kind of rows than %s: all files must have the "+
 				"same columns", l.path, s.distinct[0].path)
 		}

@@ -61,9 +61,9 @@ type Source struct {
 	// Spellings are names of columns in related data, such as the training data. A column that differs from one of them
 	// only in case gets that name. Those that Spec and Fitted name need not be listed.
 	Spellings []string `json:"-"`
-	// Labels is the optional label file of uci-bow, matrix-market and idx.
+	// Labels is the optional label file of uci-bow, matrix-market, npz and idx.
 	Labels job.Location
-	// Vocab is the optional vocabulary file of uci-bow, matrix-market and libsvm, which names their columns.
+	// Vocab is the optional vocabulary file of uci-bow, matrix-market, npz and libsvm, which names their columns.
 	Vocab job.Location
 	// Classes is the training data's label file, which defines the classes. Empty means Labels.
 	Classes job.Location

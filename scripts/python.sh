@@ -62,6 +62,7 @@ if [[ $parts == *lint* ]]; then
 		failed=1
 	"$venv/bin/mypy" experiments/readers --exclude '/lakes\.py$' || failed=1
 	MYPYPATH=python "$venv/bin/mypy" examples/two-tower || failed=1
+	MYPYPATH=python "$venv/bin/mypy" experiments/interfaces || failed=1
 	MYPYPATH=python:experiments/sharding:experiments/als:experiments/speedup "$venv/bin/mypy" experiments/custom ||
 		failed=1
 	"$venv/bin/mypy" deploy/kubernetes/gpu || failed=1

@@ -103,7 +103,7 @@ func (f *evaluateFlags) register(c *cobra.Command) {
 	f.task.add(c)
 	f.code.add(c)
 	flags := c.Flags()
-	flags.StringVar((*string)(&f.rows.Labels), "labels", "", "label file of idx, uci-bow or matrix-market data")
+	flags.StringVar((*string)(&f.rows.Labels), "labels", "", "label file of idx, uci-bow, matrix-market or npz data")
 	flags.StringSliceVar(&f.By, "by", nil, "also give the metrics for each value of these columns (comma-separated, or repeated)")
 	flags.StringVar(&f.Predictions, "predictions", "", "measure the stored predictions in this `COLUMN` instead of running "+
 		"the model; for class probabilities, a name in which * stands for each label")

@@ -37,8 +37,8 @@ func storeFlags(c *cobra.Command, r *access.StoreRequest, version, asOf *string)
 
 func selectionFlags(c *cobra.Command, o *tableSelection) {
 	f := c.Flags()
-	f.StringVar(&o.labels, "labels", "", "label file of uci-bow, matrix-market or idx data")
-	f.StringVar(&o.vocab, "vocab", "", "vocabulary file of uci-bow or matrix-market data")
+	f.StringVar(&o.labels, "labels", "", "label file of uci-bow, matrix-market, npz or idx data")
+	f.StringVar(&o.vocab, "vocab", "", "vocabulary file of uci-bow, matrix-market or npz data")
 	f.StringSliceVar(&o.store.Select, "select", nil, "columns to read, separated by commas (default: all)")
 	encodingFlag(c, &o.encoding)
 	storeFlags(c, &o.store, &o.version, &o.asOf)
@@ -68,7 +68,7 @@ func rowFlags(c *cobra.Command, rows *predictRows) {
 }
 
 func vocabFlag(c *cobra.Command, rows *predictRows) {
-	c.Flags().StringVar((*string)(&rows.Vocab), "vocab", "", "vocabulary file of uci-bow or matrix-market data, if its words or their order differ from the training data")
+	c.Flags().StringVar((*string)(&rows.Vocab), "vocab", "", "vocabulary file of uci-bow, matrix-market or npz data, if its words or their order differ from the training data")
 }
 
 func formatFlags(c *cobra.Command, rows *predictRows) {

@@ -9,6 +9,7 @@ import (
 	"parley/datashard/format/libsvm"
 	"parley/datashard/format/npz"
 	"parley/datashard/format/vw"
+	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/decimal"
@@ -39,7 +40,7 @@ func (c *conversion) rowWriter(ctx context.Context) (rowWriter, error) {
 				c.to.Name, c.manifest.Columns, c.to.Format, maxDense)
 		}
 		return newDense(c, weight, exposure), nil
-	case formatNPZ:
+	case job.NPZ:
 		w, err := npz.New(c.w, c.options.TempDir)
 		return &npzWriter{w: w, columns: c.manifest.Columns, weight: weight}, err
 	}

@@ -15,17 +15,14 @@ import (
 // Target is the name, format and compression of an output file.
 type Target struct {
 	Name   string // of the file, as messages name it
-	Format string // as in jobs, or npz
+	Format string // as in jobs
 	suffix string // of the compression, empty for none
 }
-
-// formatNPZ can be written, but not read.
-const formatNPZ = "npz"
 
 // writable has the output formats. The value says whether the format is text.
 var writable = map[string]bool{
 	"libsvm": true, "vw": true, "csv": true, "tsv": true, "jsonl": true,
-	"arrow": false, "parquet": false, formatNPZ: false,
+	"arrow": false, "parquet": false, job.NPZ: false,
 }
 
 const suffixes = "end the name in .svm, .vw, .csv, .tsv or .jsonl (followed by .gz or .zst to compress), .arrow, .parquet or .npz"
@@ -41,9 +38,6 @@ func TargetOf(name string) (Target, error) {
 		return t, param.Errorf(param.Invalid, "%s: cannot compress to .bz2: use .gz or .zst", name)
 	}
 	t.Format = job.FormatOf(base)
-	if path.Ext(base) == ".npz" {
-		t.Format = formatNPZ
-	}
 	text, ok := writable[t.Format]
 	switch {
 	case t.Format == "":
@@ -58,7 +52,7 @@ func TargetOf(name string) (Target, error) {
 
 // holdsCells reports whether the format can store raw columns.
 func (t Target) holdsCells() bool {
-	return t.Format != "libsvm" && t.Format != "vw" && t.Format != formatNPZ
+	return t.Format != "libsvm" && t.Format != "vw" && t.Format != job.NPZ
 }
 
 // isTyped reports whether the columns of the format have types.

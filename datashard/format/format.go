@@ -14,7 +14,7 @@ type Spec struct {
 	Sparse bool   // rows are sparse features, not raw columns
 	Quotes bool   // it is csv or a variant, whose quoted cells may contain newlines
 	Comma  byte   // the separator of such a format; 0 if it is detected from the first file
-	// Converted says that a file cannot be read by lines, and is converted to libsvm text as a whole.
+	// Converted says that a file cannot be read by lines, and is converted to sparse rows as a whole.
 	Converted bool
 	// Columnar opens a file of typed columns. It is nil for other formats.
 	Columnar func(r io.ReaderAt, size int64, name string) (*columnar.File, error)
@@ -43,6 +43,7 @@ var formats = map[string]*Spec{
 	"parquet": {Name: "parquet", Columnar: columnar.OpenParquet},
 
 	"matrix-market": {Name: "matrix-market", Sparse: true, Converted: true},
+	"npz":           {Name: "npz", Sparse: true, Converted: true},
 	"documents":     {Name: "documents"},
 }
 

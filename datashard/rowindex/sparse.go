@@ -2,9 +2,7 @@ package rowindex
 
 import (
 	"bytes"
-	"context"
 	"encoding/binary"
-	"errors"
 	"io"
 	"math"
 	"slices"
@@ -12,12 +10,10 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"parley/datashard/format"
-	"parley/datashard/format/columnar"
 	"parley/datashard/format/libsvm"
 	"parley/datashard/format/sparseblock"
 	"parley/datashard/format/vectorcell"
 	"parley/datashard/rowhash"
-	"parley/internal/linalg/buffer"
 	"parley/internal/parse/decimal"
 	"parley/internal/rows/batch"
 	"parley/internal/rows/table"
@@ -34,71 +30,49 @@ type SparseLayout struct {
 	// AsText hashes each row as a line of libsvm text, and takes a float32 label for the number that this line has. The
 	// data hashes that releases up to 0.7.0 have stored need that.
 	AsText      bool
-	ExactLabels bool // such a line has all digits of a float64 label
+	ExactLabels bool // such a line has all digits of a label, which the file stores as float64
 }
 
-// WriteSparse decodes all sparse rows of c, writes them as blocks, and sets x to their index. checkLabels is called
-// with the labels of the first rows, and its error ends the work.
-func (x *TableIndex) WriteSparse(ctx context.Context, c *columnar.File, layout SparseLayout,
-	checkLabels func([]float32) error, to io.Writer) error {
-	w := &sparseWriter{SparseLayout: layout, file: c}
-	for ctx.Err() == nil {
-		err := c.NextSparse(&w.rows)
-		if errors.Is(err, io.EOF) {
-			w.index.Hash = w.hash.Sum
-			*x = w.index
-			return nil
-		}
-		if err == nil && w.rows.FirstRow == 0 {
-			err = checkLabels(w.rows.Labels)
-		}
-		if err == nil {
-			err = w.write(to)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return context.Cause(ctx)
-}
-
-// sparseWriter stores, hashes and indexes the batches of a sparse file.
-type sparseWriter struct {
+// SparseWriter stores, hashes and indexes the sparse rows of a split.
+type SparseWriter struct {
 	SparseLayout
-	file    *columnar.File
-	index   TableIndex
-	hash    rowhash.Hash
+	to      io.Writer
+	index   *TableIndex
 	encoder sparseblock.Encoder
-	rows    batch.CSR // the current batch
-	labels  []float64 // its labels, unrounded
-	hashed  []byte    // the bytes of a row that are hashed
+	hash    rowhash.Hash
+	hashed  []byte // the bytes of a row that are hashed
 	block   []byte
 }
 
-// write appends the current batch.
-func (w *sparseWriter) write(to io.Writer) error {
-	rows := &w.rows
-	w.labels = buffer.Resize(w.labels, rows.Rows())
+// NewSparseWriter returns a writer of blocks. It empties x, which is the index of all that has been written.
+func (x *TableIndex) NewSparseWriter(layout SparseLayout, to io.Writer) *SparseWriter {
+	*x = TableIndex{}
+	return &SparseWriter{SparseLayout: layout, to: to, index: x}
+}
+
+// Write appends the next rows. labels has their labels before rounding, and may be changed. kept has their kept cells.
+func (w *SparseWriter) Write(rows *batch.CSR, labels []float64, kept []table.Column) error {
 	for i, label := range rows.Labels {
-		w.labels[i] = w.file.ExactLabel(i)
 		w.index.Labels.add(label, 1, 0, rows.FirstRow+int64(i)+1)
 		if lo := rows.Offsets[i]; w.Base == libsvm.ZeroBased && lo < rows.Offsets[i+1] && rows.Columns[lo] == 0 {
 			w.index.ZeroRows++
 		}
 		if w.AsText {
-			w.hashLine(i)
+			w.hashLine(rows, labels, kept, i)
 		}
 	}
-	cells := w.encoder.Encode(rows, w.labels, w.file.Kept())
+	cells := w.encoder.Encode(rows, labels, kept)
 	if !w.AsText {
 		w.hashCells(cells)
+		w.index.Bytes += rows.Bytes()
 	}
+	w.index.Hash = w.hash.Sum
 	for from, end := 0, 1; end <= cells.Rows; end++ {
 		if end < cells.Rows && end-from < format.BlockRows && rows.Offsets[end]-rows.Offsets[from] < sparseBlockValues {
 			continue
 		}
 		w.block = cells.AppendBlock(w.block[:0], from, end)
-		if err := w.index.addBlock(w.block, end-from, to); err != nil {
+		if err := w.index.addBlock(w.block, end-from, w.to); err != nil {
 			return err
 		}
 		from = end
@@ -107,7 +81,7 @@ func (w *sparseWriter) write(to io.Writer) error {
 }
 
 // hashCells hashes each row by the bits of its numbers, as docs/formats/data.md specifies.
-func (w *sparseWriter) hashCells(cells *table.Batch) {
+func (w *SparseWriter) hashCells(cells *table.Batch) {
 	for row := range cells.Rows {
 		w.hashed = w.hashed[:0]
 		for i := range cells.Columns {
@@ -123,22 +97,21 @@ func (w *sparseWriter) hashCells(cells *table.Batch) {
 		// The base is the seed, since it changes the columns under data.hash.
 		w.hash.Add(xxh3.HashSeed(w.hashed, uint64(w.Base)))
 	}
-	w.index.Bytes += w.rows.Bytes()
 }
 
 // hashLine hashes a row of the batch as text, and replaces its label by the one in that text.
-func (w *sparseWriter) hashLine(row int) {
-	line := libsvm.Append(w.hashed[:0], &w.rows, row, w.Base)
+func (w *SparseWriter) hashLine(rows *batch.CSR, labels []float64, kept []table.Column, row int) {
+	line := libsvm.Append(w.hashed[:0], rows, row, w.Base)
 	end := bytes.IndexAny(line, " \n") // of the label
 	if w.Weighted {
-		line = slices.Insert(line, end, decimal.AppendFloat32([]byte{' '}, w.rows.Weights[row])...)
+		line = slices.Insert(line, end, decimal.AppendFloat32([]byte{' '}, rows.Weights[row])...)
 	}
-	if w.ExactLabels && w.file.HasExactLabels() && w.labels[row] != 0 {
-		line = slices.Replace(line, 0, end, table.AppendNumber(nil, w.labels[row])...)
+	if w.ExactLabels && labels[row] != 0 {
+		line = slices.Replace(line, 0, end, table.AppendNumber(nil, labels[row])...)
 	} else {
-		w.labels[row], _ = decimal.Float64(line[:end]) // Append has written a number
+		labels[row], _ = decimal.Float64(line[:end]) // Append has written a number
 	}
-	w.hashed = vectorcell.AppendKept(line, w.file.Kept(), row)
+	w.hashed = vectorcell.AppendKept(line, kept, row)
 	w.hash.Add(xxh3.Hash(w.hashed))
 	w.index.Bytes += int64(len(w.hashed))
 }

@@ -3,17 +3,17 @@ package spool
 import "io"
 
 // NewSortedRuns returns an empty store for the runs of an external sort. The caller closes it.
-func (p *Spooler) NewSortedRuns() *sortedRuns { return &sortedRuns{tempDir: p.tempDir} }
+func (p *Spooler) NewSortedRuns() *SortedRuns { return &SortedRuns{tempDir: p.tempDir} }
 
-// sortedRuns keeps the runs of an external sort. They do not share the spooler's file, which would keep their space
+// SortedRuns keeps the runs of an external sort. They do not share the spooler's file, which would keep their space
 // until the job ends.
-type sortedRuns struct {
+type SortedRuns struct {
 	tempDir string
 	text    *spilledText // nil before the first run
 }
 
 // Add stores a run, and returns a reader of it.
-func (s *sortedRuns) Add(run []byte) (stored io.Reader, err error) {
+func (s *SortedRuns) Add(run []byte) (stored io.Reader, err error) {
 	if s.text == nil {
 		s.text, err = new(spillFile).add(s.tempDir)
 		if err != nil {
@@ -26,7 +26,7 @@ func (s *sortedRuns) Add(run []byte) (stored io.Reader, err error) {
 }
 
 // Close frees all runs.
-func (s *sortedRuns) Close() {
+func (s *SortedRuns) Close() {
 	if s.text != nil {
 		_ = s.text.Close() // unlinked already: nothing to save
 	}

@@ -115,13 +115,13 @@ func TestFaultsOfFormats(t *testing.T) {
 	for _, c := range []struct{ format, data, want string }{
 		{"libsvm", "features: [{numeric: a}], label: {column: a}, weight: {column: a}",
 			"features: does nothing for format libsvm, only for " + table + end + "\n" +
-				"label: does nothing for format libsvm, only for csv, tsv, spaces, jsonl, arrow, parquet, documents, uci-bow, matrix-market or idx" + end + "\n" +
+				"label: does nothing for format libsvm, only for csv, tsv, spaces, jsonl, arrow, parquet, documents, uci-bow, matrix-market, npz or idx" + end + "\n" +
 				"weight: does nothing for format libsvm, only for " + table + end},
 		{"libsvm", "text: {}", "text: does nothing for format libsvm, only for csv, tsv, spaces, jsonl, arrow, parquet, documents, text, uci-bow or matrix-market" + end},
 		{"libsvm", "hash: {bits: 3}, scale: 2", ""},
 		{"vw", "hash: {bits: 3}", ""},
-		{"vw", "scale: 2", "scale: does nothing for format vw, only for libsvm, uci-bow, matrix-market or idx" + end},
-		{"csv", "scale: 1", "scale: does nothing for format csv, only for libsvm, uci-bow, matrix-market or idx" + end},
+		{"vw", "scale: 2", "scale: does nothing for format vw, only for libsvm, uci-bow, matrix-market, npz or idx" + end},
+		{"csv", "scale: 1", "scale: does nothing for format csv, only for libsvm, uci-bow, matrix-market, npz or idx" + end},
 		{"idx", "scale: 0.5, hash: {bits: 3}", "hash: does nothing for format idx, only for csv, tsv, spaces, jsonl, arrow, parquet, documents, libsvm, vw, text, uci-bow or matrix-market" + end},
 		{"uci-bow", "text: {weight: binary, min_df: 3, max_df: 0.5, normalize: true}", ""},
 		{"uci-bow", "text: {field: text, label: a, max_terms: 0, ngrams: [1, 1], stop: none, lowercase: true}",
@@ -134,7 +134,7 @@ func TestFaultsOfFormats(t *testing.T) {
 				"text.lowercase: does nothing for format uci-bow, only for csv, tsv, spaces, jsonl, arrow, parquet, documents or text",
 			}, end+"\n") + end},
 		{"text", "text: {field: a, stop: english}", "text.field: does nothing for format text, only for " + table + end},
-		{"text", "label: {column: a}", "label: does nothing for format text, only for csv, tsv, spaces, jsonl, arrow, parquet, documents, uci-bow, matrix-market or idx" + end},
+		{"text", "label: {column: a}", "label: does nothing for format text, only for csv, tsv, spaces, jsonl, arrow, parquet, documents, uci-bow, matrix-market, npz or idx" + end},
 		{"csv", "label: {above: 3}", "label.column: is required; add it"},
 		{"uci-bow, labels: b", `label: {map: {spam: 1, "*": 0}}`, ""},
 		{"idx, labels: b", "label: {column: a, map: {3: 1}}", "label: takes only map for format idx, whose labels are in the file data.train.labels; remove the other keys"},
@@ -143,7 +143,7 @@ func TestFaultsOfFormats(t *testing.T) {
 		{"xml", "features: [{numeric: a}]", `train.format: unknown value "xml"; use libsvm, vw, csv, tsv, spaces, jsonl, text, documents, uci-bow, matrix-market, arrow, parquet, idx or avro`},
 		{"csv, columns: [a, b, a]", "cache: on", `train.columns[2]: "a" is a duplicate of item [0]; keep one of them`},
 		{"jsonl, columns: [a], labels: b, vocab: c", "cache: on", "train.columns: does nothing for format jsonl, only for csv, tsv or spaces" + end + "\n" +
-			"train.labels: does nothing for format jsonl, only for uci-bow, matrix-market or idx" + end + "\n" +
+			"train.labels: does nothing for format jsonl, only for uci-bow, matrix-market, npz or idx" + end + "\n" +
 			"train.vocab: does nothing for format jsonl, only for uci-bow, matrix-market or libsvm" + end},
 		{"parquet, version: 3, as_of: 2024-01-31", "cache: on", "train.as_of: cannot be used together with data.train.version; keep one of them"},
 		{"parquet, as_of: yesterday", "cache: on", "train.as_of: must be a time such as 2024-01-31 or 2024-01-31T07:05:00Z, not yesterday"},

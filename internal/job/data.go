@@ -38,12 +38,12 @@ type Data struct {
 // Source is a dataset: a file, a directory, a glob or a URL.
 type Source struct {
 	Path   Location `json:"path,omitempty" jsonschema:"minLength=1" jsonschema_description:"File, directory or glob, relative to the job file; or a URL of http, https, s3, gs, az, hdfs, webhdfs or a database. Files ending in .gz, .zst and .bz2 are decompressed."`
-	Format string   `json:"format" jsonschema:"enum=libsvm,enum=vw,enum=csv,enum=tsv,enum=spaces,enum=jsonl,enum=text,enum=documents,enum=uci-bow,enum=matrix-market,enum=arrow,enum=parquet,enum=idx,enum=avro" jsonschema_description:"File format; inferred from the file name or contents by default, otherwise libsvm."`
+	Format string   `json:"format" jsonschema:"enum=libsvm,enum=vw,enum=csv,enum=tsv,enum=spaces,enum=jsonl,enum=text,enum=documents,enum=uci-bow,enum=matrix-market,enum=npz,enum=arrow,enum=parquet,enum=idx,enum=avro" jsonschema_description:"File format; inferred from the file name or contents by default, otherwise libsvm."`
 	// Encoding counts as placement, since it affects a model only through the rows, which have a hash of their own.
 	Encoding string   `json:"encoding,omitempty" affects:"placement" jsonschema:"minLength=1" jsonschema_description:"IANA name of the encoding of text files without a byte order mark, such as windows-1252 or shift_jis; UTF-8 by default."`
 	Columns  []string `json:"columns,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column names for csv, tsv and spaces files without a header."`
-	Labels   Location `json:"labels,omitempty" jsonschema:"minLength=1" jsonschema_description:"Label file, for uci-bow, matrix-market and idx."`
-	Vocab    Location `json:"vocab,omitempty" jsonschema:"minLength=1" jsonschema_description:"Vocabulary file, for uci-bow, matrix-market and libsvm."`
+	Labels   Location `json:"labels,omitempty" jsonschema:"minLength=1" jsonschema_description:"Label file, for uci-bow, matrix-market, npz and idx."`
+	Vocab    Location `json:"vocab,omitempty" jsonschema:"minLength=1" jsonschema_description:"Vocabulary file, for uci-bow, matrix-market, npz and libsvm."`
 	Catalog  Location `json:"catalog,omitempty" jsonschema:"minLength=1" jsonschema_description:"URL of the REST catalog of an Iceberg table, in place of a path."`
 	// Without Version, a job keeps the version that it began with.
 	Version TableVersion `json:"version,omitempty" jsonschema:"minLength=1" jsonschema_description:"Version of a Delta table, or snapshot id, branch or tag of an Iceberg table; the latest by default."`
@@ -70,7 +70,7 @@ type Hash struct {
 
 // Label selects the label column and maps its values. Formats with a label file take only Map.
 type Label struct {
-	Column string             `json:"column,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column name; not for uci-bow, matrix-market and idx, whose labels are in a separate file."`
+	Column string             `json:"column,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column name; not for uci-bow, matrix-market, npz and idx, whose labels are in a separate file."`
 	Above  *float64           `json:"above,omitempty" jsonschema_description:"Threshold for binary labels: 1 above it, otherwise 0; cannot be used with map."`
 	Map    map[string]float64 `json:"map,omitempty" jsonschema_description:"Maps column values to labels; * matches all other values."`
 	Case   string             `json:"case,omitempty" jsonschema:"enum=merge,enum=keep" jsonschema_description:"Whether labels that differ only in case are one class (merge) or several (keep); by default their rows decide."`

@@ -17,6 +17,9 @@ const Documents = "documents"
 // MatrixMarket is the format of scipy.io.mmwrite and of gensim's corpora.
 const MatrixMarket = "matrix-market"
 
+// NPZ is the format of scipy.sparse.save_npz.
+const NPZ = "npz"
+
 // Spaces is the format of tables whose cells are separated by spaces.
 const Spaces = "spaces"
 
@@ -25,11 +28,11 @@ var (
 	delimitedFormats = []string{"csv", "tsv", Spaces}
 	// columnFormats have named cells.
 	columnFormats    = slices.Concat(delimitedFormats, []string{"jsonl", "arrow", "parquet", Documents})
-	numberFormats    = []string{"libsvm", "uci-bow", MatrixMarket, "idx"} // numbered values
-	textFormats      = slices.Concat(columnFormats, []string{"text", "uci-bow", MatrixMarket})
-	hashFormats      = slices.Concat(columnFormats, []string{"libsvm", "vw", "text", "uci-bow", MatrixMarket})
-	labelFileFormats = []string{"uci-bow", MatrixMarket, "idx"} // labels in a file of their own
-	vocabFileFormats = []string{"uci-bow", MatrixMarket}        // column names in a file of their own
+	numberFormats    = []string{"libsvm", "uci-bow", MatrixMarket, NPZ, "idx"} // numbered values
+	textFormats      = slices.Concat(columnFormats, []string{"text", "uci-bow", MatrixMarket, NPZ})
+	hashFormats      = slices.Concat(columnFormats, []string{"libsvm", "vw", "text", "uci-bow", MatrixMarket, NPZ})
+	labelFileFormats = []string{"uci-bow", MatrixMarket, NPZ, "idx"} // labels in a file of their own
+	vocabFileFormats = []string{"uci-bow", MatrixMarket, NPZ}        // column names in a file of their own
 	labelFormats     = slices.Concat(columnFormats, labelFileFormats)
 	tokenFormats     = slices.Concat(columnFormats, []string{"text"}) // documents that need tokenization
 	// encodedFormats are stored as text.
@@ -62,6 +65,7 @@ var formatOfSuffix = map[string]string{
 	".svm": "libsvm", ".libsvm": "libsvm", ".vw": "vw", ".csv": "csv", ".tsv": "tsv",
 	".jsonl": "jsonl", ".ndjson": "jsonl", ".arrow": "arrow", ".feather": "arrow", ".ipc": "arrow",
 	".parquet": "parquet", ".pq": "parquet", ".json": "jsonl", ".mm": MatrixMarket, ".mtx": MatrixMarket,
+	".npz": NPZ,
 }
 
 // FormatOf infers the format from the name of a file, glob or URL: from its extension before .gz, .zst or .bz2, or from

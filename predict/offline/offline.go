@@ -33,7 +33,7 @@ import (
 type Input struct {
 	Path   job.Location
 	Format string       // empty: from the extension of Path, else that of the training data
-	Vocab  job.Location // vocabulary file of uci-bow or matrix-market data; empty: the one next to Path, if any
+	Vocab  job.Location // vocabulary file of uci-bow, matrix-market or npz data; empty: the one next to Path, if any
 	Where  string       // row filter for formats with columns, as in datashard.Source
 	// Encoding is as in datashard.Source. It never comes from the training data.
 	Encoding string `json:",omitempty"`
@@ -52,7 +52,7 @@ type Input struct {
 	Keep    []string // distinct columns whose raw values each Batch has
 
 	Evaluation bool         // as in datashard.Source
-	Labels     job.Location // label file of idx, uci-bow or matrix-market data
+	Labels     job.Location // label file of idx, uci-bow, matrix-market or npz data
 
 	// Method is that of the predict.Scorer which gets the rows, or nil. They then need only its columns.
 	Method *usermodel.Method `json:",omitempty"`
@@ -234,7 +234,7 @@ func (in Input) source(m *artifact.Model) (datashard.Source, error) {
 	}
 	s.Format, s.FormatByName = cmp.Or(known, s.Format), known == ""
 	if in.Vocab != "" && !job.HasVocabFile(s.Format) {
-		return s, param.Errorf(param.Invalid, "--vocab applies only to uci-bow and matrix-market data, but %s is %s", in.Path, s.Format)
+		return s, param.Errorf(param.Invalid, "--vocab applies only to uci-bow, matrix-market and npz data, but %s is %s", in.Path, s.Format)
 	}
 	if in.Vocab == "" && s.Format == "uci-bow" && s.Fitted.Words != nil {
 		s.Vocab = job.Location(vocabBeside(in.Path.Full()))
@@ -254,7 +254,7 @@ func takesDocuments(m *artifact.Model) bool {
 // addLabels makes a source for evaluation read its labels as the training data did.
 func (in Input) addLabels(s *datashard.Source, m *artifact.Model) error {
 	if in.Labels != "" && !job.HasLabelFile(s.Format) {
-		return param.Errorf(param.Invalid, "--labels applies only to idx, uci-bow and matrix-market data, but %s is %s", in.Path, s.Format)
+		return param.Errorf(param.Invalid, "--labels applies only to idx, uci-bow, matrix-market and npz data, but %s is %s", in.Path, s.Format)
 	}
 	if s.Evaluation = in.Evaluation; !in.Evaluation || !in.Labeled {
 		return nil

@@ -10,7 +10,6 @@ import (
 	"parley/internal/feature"
 	"parley/internal/feature/profile"
 	"parley/internal/feature/screening"
-	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/coltype"
@@ -147,10 +146,7 @@ const givenLabel = "set by --label"
 
 // labelled reports whether sparse rows have labels.
 func (s *Survey) labelled() bool {
-	if job.HasLabelFile(s.Format) && s.source.Labels == "" {
-		return false
-	}
-	return s.Sparse.Labels.Values > 0
+	return !s.lacksLabels && s.Sparse.Labels.Values > 0
 }
 
 // plainName lowers the case of a name, and strips punctuation and the prefix of labels such as is_fraud.

@@ -50,8 +50,9 @@ type Survey struct {
 	means   *screening.LabelMeans // likewise
 	trials  *profile.Sample       // a larger sample of whole cells; nil without Profiler.Trials
 
-	wide      vectorcell.WideColumns // of Spark's vectors that are read as sparse rows
-	positions map[string]int         // of the Columns, by name
+	wide        vectorcell.WideColumns // of Spark's vectors that are read as sparse rows
+	lacksLabels bool                   // the format has its labels in a separate file, and none is given
+	positions   map[string]int         // of the Columns, by name
 
 	continued   []string                // set by Continue
 	positive    string                  // set by KeepPositive
@@ -180,6 +181,7 @@ func (p Profiler) profileRows(ctx context.Context, source datashard.Source, d *d
 	s.Rows = m.Rows
 	s.SHA256, s.Table = m.SHA256, m.Table
 	s.scale, s.wide = d.Scale(), d.Schema().Wide()
+	s.lacksLabels = d.Schema().LacksLabelFile()
 	s.given = p.Given
 	for _, f := range m.Files {
 		s.Bytes += f.Bytes
@@ -241,7 +243,7 @@ func open(source datashard.Source,
 	asTable.Spec = source.Spec
 	asTable.Fitted, asTable.ShowTypes, asTable.GivenRead = &datashard.FittedInput{}, true, source.GivenRead
 	switch source.Format {
-	case "libsvm", "vw", "uci-bow", job.MatrixMarket, "idx":
+	case "libsvm", "vw", "uci-bow", job.MatrixMarket, job.NPZ, "idx":
 		return with(bare)
 	}
 	d, err := with(asTable)

@@ -103,12 +103,3 @@ func TestMatrixForZeroBasedModel(t *testing.T) {
 		t.Errorf("with hashing: %+v", o)
 	}
 }
-
-func TestAdviceForASparseNPZ(t *testing.T) {
-	t.Parallel()
-	p := newPlace(t)
-	p.ok("data", "convert", "train.svm", "x.npz")
-	if o := p.run("train", "x.npz", "--model", "lsi"); !strings.Contains(o.stderr, "scipy.io.mmwrite") {
-		t.Errorf("%+v", o)
-	}
-}

@@ -1,7 +1,8 @@
 // Package bow converts the UCI bag-of-words format (docs/formats/uci-bow.md) and Matrix Market files
 // (docs/formats/matrix-market.md) to libsvm text, in which a row is a document and a column is a word. datashard calls
 // Convert or OpenMatrix with open files, and keeps the text. One document is in memory at a time, besides a bounded
-// number of a matrix's entries while they are sorted. Calls are independent of each other.
+// number of a matrix's entries while they are sorted. Entries makes rows of a matrix that needs no parsing, with the
+// same files of labels and words. Calls are independent of each other.
 package bow
 
 import (
@@ -147,15 +148,25 @@ func (c *converter) finish() error {
 			return err
 		}
 	}
-	if c.labels != nil {
-		switch _, err := c.labels.nextFull(); {
-		case err == nil:
-			return c.labels.errorf("has more labels than %s has documents (%d)", c.in.name, c.documents)
-		case err != io.EOF:
-			return err
-		}
+	if err := c.checkNoMoreLabels(); err != nil {
+		return err
 	}
 	return c.flush()
+}
+
+// checkNoMoreLabels fails if the file of labels goes on after that of the last document.
+func (c *converter) checkNoMoreLabels() error {
+	if c.labels == nil {
+		return nil
+	}
+	_, err := c.labels.nextFull()
+	if err == nil {
+		return c.labels.errorf("has more labels than %s has documents (%d)", c.in.name, c.documents)
+	}
+	if err == io.EOF {
+		return nil
+	}
+	return err
 }
 
 // row writes the current document as a row, and moves on to the next document.

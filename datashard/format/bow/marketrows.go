@@ -4,7 +4,6 @@ import (
 	"io"
 	"strconv"
 
-	"parley/internal/param"
 	"parley/internal/parse/decimal"
 )
 
@@ -36,8 +35,7 @@ func (m *Matrix) Convert(dst io.Writer, spill Spill, labels io.Reader, labelsNam
 func (c *converter) addEntry(e entry) error {
 	row, column := e.position>>32, e.position&(1<<32-1)
 	if overflows(e.value) {
-		return param.Errorf(param.Invalid, "%s: repeated entries of row %d add up to %g, "+
-			"which is outside the range of 32-bit floats: scale the matrix", c.in.name, row, e.value)
+		return overflowError(c.in.name, row, e.value)
 	}
 	for c.document < row {
 		if err := c.row(); err != nil {

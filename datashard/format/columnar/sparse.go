@@ -103,8 +103,8 @@ func (f *File) finish(types []int, metadata func(key string) (string, bool)) {
 	}
 }
 
-// ExactLabel returns the label of a row of the last NextSparse batch, before it was rounded to float32.
-func (f *File) ExactLabel(row int) float64 { return f.labels[row] }
+// ExactLabels returns the labels of the last NextSparse batch, before they were rounded to float32.
+func (f *File) ExactLabels() []float64 { return f.labels }
 
 // HasExactLabels reports whether the labels of a sparse file may have more digits than a float32.
 func (f *File) HasExactLabels() bool { return f.layout.exact }

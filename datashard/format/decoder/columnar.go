@@ -3,6 +3,8 @@ package decoder
 import (
 	"bufio"
 	"context"
+	"errors"
+	"io"
 	"slices"
 
 	"parley/datashard/columnuse"
@@ -23,6 +25,7 @@ import (
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // openColumnar decodes a split of an Arrow or Parquet file.
@@ -182,18 +185,41 @@ func (d *Decoder) openSparse(ctx context.Context, c *columnar.File, wide vectorc
 		h.Cells += len(d.Policy.Keep)
 	}
 	layout := rowindex.SparseLayout{Base: h.Unpacked.Base(), Weighted: h.Unpacked.Weighted,
-		AsText: d.Policy.Spec.Rules.IsFrozen() && !d.LocalHash, ExactLabels: d.Policy.LabelBits() == 64}
-	checkLabels := func(labels []float32) error { return d.Policy.CheckWideLabels(wide, f.Path, labels) }
+		AsText: d.Policy.Spec.Rules.IsFrozen() && !d.LocalHash, ExactLabels: c.HasExactLabels() && d.Policy.LabelBits() == 64}
 	index := new(rowindex.TableIndex)
 	data, err := d.convertOnce(conversion{id: id, size: f.Size, index: index,
 		settings: []any{layout, wide, d.Policy.Keep, d.Policy.Spec.Label},
-		write:    func(w *bufio.Writer) error { return index.WriteSparse(ctx, c, layout, checkLabels, w) }})
+		write: func(to *bufio.Writer) error {
+			return d.writeSparse(ctx, index.NewSparseWriter(layout, to), c, wide, f.Path)
+		}})
 	if err != nil {
 		return nil, err
 	}
 	s := &rowindex.OpenSplit{Header: h, Data: data}
 	s.Table = index.Split(s)
 	return s, nil
+}
+
+// writeSparse writes all sparse rows of a file.
+func (d *Decoder) writeSparse(ctx context.Context, w *rowindex.SparseWriter, c *columnar.File,
+	wide vectorcell.WideColumns, path string) error {
+	var rows batch.CSR
+	for ctx.Err() == nil {
+		err := c.NextSparse(&rows)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err == nil && rows.FirstRow == 0 {
+			err = d.Policy.CheckWideLabels(wide, path, rows.Labels)
+		}
+		if err == nil {
+			err = w.Write(&rows, c.ExactLabels(), c.Kept())
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return context.Cause(ctx)
 }
 
 // openDocuments decodes a group of documents.

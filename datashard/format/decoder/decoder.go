@@ -23,6 +23,7 @@ import (
 	"parley/datashard/rawfile"
 	"parley/datashard/rowindex"
 	"parley/datashard/spool"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/parse/charset"
 	"parley/internal/parse/condition"
@@ -163,6 +164,9 @@ func (d *Decoder) OpenSplit(ctx context.Context, id plan.SplitID) (*rowindex.Ope
 			return d.openColumnar(ctx, f, id)
 		}
 		return s, err
+	}
+	if d.Stored.Name == job.NPZ {
+		return d.openNPZ(ctx, f)
 	}
 	return d.unpack(ctx, f)
 }

@@ -13,6 +13,7 @@ import (
 	"parley/datashard/format/idx"
 	"parley/datashard/rawfile"
 	"parley/datashard/rowindex"
+	"parley/datashard/spool"
 	"parley/internal/param"
 )
 
@@ -108,16 +109,19 @@ func unpackMatrix(ctx context.Context, d *Decoder, f *rawfile.File, to io.Writer
 	}
 	runs := d.Spooler.NewSortedRuns()
 	defer runs.Close()
-	spill := bow.Spill{Entries: sortedEntries, Store: func(run []byte) (io.Reader, error) {
+	return u, d.openSidecar(ctx, d.Labels, func(labels io.Reader, name string) error {
+		return matrix.Convert(to, d.spillTo(ctx, runs, f.Path), labels, name, d.number, numbers)
+	})
+}
+
+// spillTo returns where the entries of the matrix at a path are kept while they are sorted.
+func (d *Decoder) spillTo(ctx context.Context, runs *spool.SortedRuns, path string) bow.Spill {
+	return bow.Spill{Entries: sortedEntries, Store: func(run []byte) (io.Reader, error) {
 		d.Progress()
 		stored, err := runs.Add(run)
 		if err != nil {
-			return nil, fmt.Errorf("%s: sort its entries in a temporary file (under --data-dir or TMPDIR): %w", f.Path,
-				err)
+			return nil, fmt.Errorf("%s: sort its entries in a temporary file (under --data-dir or TMPDIR): %w", path, err)
 		}
 		return rawfile.WithContext(ctx, stored), nil
 	}}
-	return u, d.openSidecar(ctx, d.Labels, func(labels io.Reader, name string) error {
-		return matrix.Convert(to, spill, labels, name, d.number, numbers)
-	})
 }

@@ -20,6 +20,7 @@ type Unpacked struct {
 	Format    string            `json:",omitempty"` // of the result: libsvm or typed
 	ZeroBased bool              `json:",omitempty"` // of the ids of sparse rows
 	Weighted  bool              `json:",omitempty"` // sparse rows have weights
+	Labeled   bool              `json:",omitempty"` // the file has labels, although its format may have a file of them
 	Columns   int64             `json:",omitempty"` // the declared width of sparse rows, or 0
 	Pixels    int64             `json:",omitempty"` // per image, or 0
 	Schema    []string          `json:",omitempty"` // all columns of a table, also those that are not read

@@ -1,5 +1,5 @@
-// Package npz writes sparse rows as scipy.sparse.save_npz does: as a zip archive of NumPy arrays
-// that hold a CSR matrix and its labels (docs/formats/npz.md). The main type is Writer, to which
+// Package npz reads and writes sparse rows as scipy.sparse.save_npz stores them: as a zip archive of NumPy arrays
+// (docs/formats/npz.md). Package decoder reads a Matrix. To a Writer,
 // parley data convert adds one batch of rows after the other. Array is a single array of such a
 // file; model export uses it too.
 //

@@ -161,3 +161,16 @@ func TestMeasureBytes(t *testing.T) {
 		}
 	}
 }
+
+// A row with all columns takes a faster way, which must give the bits of one with a further column.
+func TestCenteringFullRows(t *testing.T) {
+	s := &Scaling{Rest: 3, LabelScale: 1, Weight: 1,
+		Columns: []Column{{Column: 1, Center: 0.3, Scale: 0.7}, {Column: 2, Scale: 11}, {Column: 3, Center: -9, Scale: 1.3}}}
+	values := []float32{0.1, 0.2, 5.5, -7.7, 1}
+	rows := &batch.CSR{Labels: []float32{0, 0}, Offsets: []uint32{0, 4, 9}, Columns: []uint32{0, 1, 2, 3, 0, 1, 2, 3, 8},
+		Values: slices.Concat(values[:4], values)}
+	got := s.Rows().Apply(rows)
+	if !slices.Equal(got.Values[:4], got.Values[4:8]) || !slices.Equal(got.Columns, rows.Columns) {
+		t.Errorf("got %+v", got)
+	}
+}

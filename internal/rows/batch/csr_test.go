@@ -1,6 +1,9 @@
 package batch
 
 import (
+	"math"
+	"math/rand/v2"
+	"reflect"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -25,5 +28,30 @@ func TestOwn(t *testing.T) {
 	}
 	if c.Columns[0] != 7 {
 		t.Error("the rows themselves have changed")
+	}
+}
+
+func TestAppendDense(t *testing.T) {
+	g := rand.New(rand.NewPCG(1, 2))
+	for width := 1; width < 12; width++ {
+		got, want := CSR{Offsets: []uint32{0}}, CSR{Offsets: []uint32{0}}
+		for range 200 {
+			row := make([]float32, width)
+			for j := range row {
+				// Besides both zeros, these have only the lowest or only the highest bits.
+				row[j] = math.Float32frombits([]uint32{1, 1<<31 | 1, 1 << 30, 0x7F7FFFFF}[g.IntN(4)])
+				if g.IntN(2*width) == 0 {
+					row[j] = math.Float32frombits(g.Uint32N(2) << 31)
+					continue
+				}
+				want.Columns = append(want.Columns, uint32(j))
+				want.Values = append(want.Values, row[j])
+			}
+			want.Offsets = append(want.Offsets, uint32(len(want.Values)))
+			got.AppendDense(row)
+		}
+		if !reflect.DeepEqual(got, want) {
+			t.Fatalf("%d columns: got %v, want %v", width, got, want)
+		}
 	}
 }

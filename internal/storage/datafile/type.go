@@ -33,7 +33,6 @@ const (
 	webPage = "a web page"
 
 	byPandas = "convert it to csv or Parquet, for example with pandas"
-	bySciPy  = `convert it to Matrix Market, with scipy.io.mmwrite("rows.mtx", scipy.sparse.load_npz(FILE))`
 	unpack   = "decompress it, or recompress it as .gz, .zst or .bz2"
 )
 
@@ -65,7 +64,7 @@ var types = []Type{
 		return zipped(head) && bytes.Contains(head, []byte("application/vnd.oasis.opendocument"))
 	}},
 	// Only the first array's name is sure to be within the head. It depends on the layout: CSR or CSC, COO, or DIA.
-	{Name: "a sparse matrix of SciPy", advice: bySciPy, matches: func(head []byte) bool {
+	{Name: "a sparse matrix of SciPy", Format: "npz", matches: func(head []byte) bool {
 		return zipped(head) && len(head) > zipNameOffset &&
 			starts("indices.npy", "row.npy", "coords.npy", "offsets.npy")(head[zipNameOffset:])
 	}},

@@ -101,7 +101,8 @@ func testGram(t *testing.T, center float64) {
 		}
 	}
 	var first [][]float32
-	for _, most := range []int64{0, 1 << 10, 1 << 20} {
+	const narrow = -1 // stands for the product by way of the Gram matrix, which is rounded differently
+	for _, most := range []int64{0, 1 << 10, 1 << 20, narrow} {
 		g, err := newGramMultiplier(p, a, most)
 		if err != nil {
 			t.Fatal(err)
@@ -111,7 +112,11 @@ func testGram(t *testing.T, center float64) {
 			t.Errorf("%d bytes: %d shards are listed and %d are not", most, listed, len(g.shards))
 		}
 		parts := [][]float32{make([]float32, 16*width), make([]float32, (all-16)*width)}
-		x, err := g.begin(a, mean, panel, from, n, new(trainer.BufferPool[float64]))
+		begin := g.begin
+		if most == narrow {
+			begin = g.beginNarrow
+		}
+		x, err := begin(a, mean, panel, from, n, new(trainer.BufferPool[float64]))
 		if err != nil || x.trainingRows != learned {
 			t.Fatalf("%+v: not %d rows, %v", x, learned, err)
 		}
@@ -121,7 +126,7 @@ func testGram(t *testing.T, center float64) {
 			first = parts
 		}
 		for i, part := range parts {
-			if !slices.Equal(part, first[i]) {
+			if most != narrow && !slices.Equal(part, first[i]) {
 				t.Errorf("%d bytes: other bits", most)
 			}
 		}
