@@ -136,5 +136,5 @@ var damagedRows = []damageCase{
 	row("text", "", documentsSpec, "x: no rows: give data with at least one"),
 	row("text", "\n\n", documentsSpec, "x: data.text: no term in 2 documents: a word has at least two letters or digits, and stop words are left out"),
 	row("text", "a b\n", label(numberX), "x: data.label.column: no column \"y\"; the columns are text\ndata.features[0].numeric: no column \"x\"; the columns are text"),
-	row("xml", "<a/>", fitting.Spec{}, `x: unknown format "xml": the formats are arrow, csv, documents, idx, jsonl, libsvm, matrix-market, parquet, spaces, text, tsv, uci-bow, vw`),
+	row("xml", "<a/>", fitting.Spec{}, `x: unknown format "xml": the formats are arrow, csv, documents, idx, jsonl, libsvm, matrix-market, npz, parquet, spaces, text, tsv, uci-bow, vw`),
 }

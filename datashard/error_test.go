@@ -118,7 +118,7 @@ func TestOtherErrors(t *testing.T) {
 		want   string
 	}{
 		{Source{}, "no data path given"},
-		{Source{Path: "x", Format: "cvs"}, `x: unknown format "cvs": the formats are arrow, csv, documents, idx, jsonl, libsvm, matrix-market, parquet, spaces, text, tsv, uci-bow, vw`},
+		{Source{Path: "x", Format: "cvs"}, `x: unknown format "cvs": the formats are arrow, csv, documents, idx, jsonl, libsvm, matrix-market, npz, parquet, spaces, text, tsv, uci-bow, vw`},
 		{Source{Path: os.DevNull}, os.DevNull + ": is not a regular file: the data is read more than once, so copy it to a file"},
 	} {
 		if _, err := Open(context.Background(), c.source, Options{}); err == nil || err.Error() != c.want {

@@ -4,6 +4,8 @@ import contextlib
 import functools
 import http.client
 import json
+import os
+import shutil
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
@@ -22,13 +24,19 @@ READERS: dict[str, Callable[[str], Any]] = {"csv": pl.read_csv, "parquet": pl.re
 
 
 def command(line: str) -> Callable[[], object]:
-    """Return a function that runs the binary."""
-    return lambda: subprocess.run([binary(), *line.split()], check=True, capture_output=True)
+    """Return a function that runs the binary, with an empty cache."""
+
+    def run() -> None:
+        shutil.rmtree(Path(os.environ["XDG_CACHE_HOME"], "parley"), ignore_errors=True)
+        done = subprocess.run([binary(), *line.split()], check=False, capture_output=True, text=True)
+        assert done.returncode == 0, done.stderr
+
+    return run
 
 
 def write_job(data: dict[str, Any], model: dict[str, Any], output: str) -> None:
-    """Write job.json. Like the peers, the job keeps no cache for later runs."""
-    Path("job.json").write_text(json.dumps({"data": data | {"cache": "off"}, "model": model, "output": output}))
+    """Write job.json."""
+    Path("job.json").write_text(json.dumps({"name": output, "data": data, "model": model, "output": output}))
 
 
 def table_cases(form: str, rows: int) -> Iterator[Case]:
@@ -56,7 +64,7 @@ def table_cases(form: str, rows: int) -> Iterator[Case]:
     write_job({"train": path, "label": "y"}, {"kind": "logistic"}, "logistic")
     cases = {
         "logistic train": ("train job.json --force", lambda: peer.fit(*read())),
-        "logistic predict": (f"predict logistic {path} --out own.parquet --force", predict),
+        "logistic predict": (f"predict logistic {path} --out scores.parquet", predict),
         "logistic evaluate": (f"evaluate logistic {path}", evaluate),
     }
     if form == "parquet":
@@ -93,7 +101,7 @@ def documents(data: Inputs) -> Iterator[Case]:
 
     cases = {
         "LSI train": ("train job.json --force", lambda: peer.fit(scipy.sparse.load_npz("words.npz"))),
-        "LSI transform": ("transform lsi words.npz --out v.npy --force", lambda: np.save("p", vectors("words.npz"))),
+        "LSI transform": ("transform lsi words.npz --out v.npy", lambda: np.save("p", vectors("words.npz"))),
         "similar": ("similar lsi words.npz --queries queries.npz", similar),
     }
     for feature, (line, by_peer) in cases.items():

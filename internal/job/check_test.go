@@ -140,11 +140,11 @@ func TestFaultsOfFormats(t *testing.T) {
 		{"idx, labels: b", "label: {column: a, map: {3: 1}}", "label: takes only map for format idx, whose labels are in the file data.train.labels; remove the other keys"},
 		{"uci-bow, labels: b", "label: {}", `label.map: is required for format uci-bow; map each label to a number, such as {spam: 1, "*": 0}`},
 		{"idx", "label: {map: {3: 1}}", "train.labels: is required by data.label; add the label file"},
-		{"xml", "features: [{numeric: a}]", `train.format: unknown value "xml"; use libsvm, vw, csv, tsv, spaces, jsonl, text, documents, uci-bow, matrix-market, arrow, parquet, idx or avro`},
+		{"xml", "features: [{numeric: a}]", `train.format: unknown value "xml"; use libsvm, vw, csv, tsv, spaces, jsonl, text, documents, uci-bow, matrix-market, npz, arrow, parquet, idx or avro`},
 		{"csv, columns: [a, b, a]", "cache: on", `train.columns[2]: "a" is a duplicate of item [0]; keep one of them`},
 		{"jsonl, columns: [a], labels: b, vocab: c", "cache: on", "train.columns: does nothing for format jsonl, only for csv, tsv or spaces" + end + "\n" +
 			"train.labels: does nothing for format jsonl, only for uci-bow, matrix-market, npz or idx" + end + "\n" +
-			"train.vocab: does nothing for format jsonl, only for uci-bow, matrix-market or libsvm" + end},
+			"train.vocab: does nothing for format jsonl, only for uci-bow, matrix-market, npz or libsvm" + end},
 		{"parquet, version: 3, as_of: 2024-01-31", "cache: on", "train.as_of: cannot be used together with data.train.version; keep one of them"},
 		{"parquet, as_of: yesterday", "cache: on", "train.as_of: must be a time such as 2024-01-31 or 2024-01-31T07:05:00Z, not yesterday"},
 		{"csv", "stage: 'gs://bucket/x'", "stage: must be a directory shared by all trainers, or an s3:// URL"},
@@ -203,7 +203,7 @@ func TestValidateOfData(t *testing.T) {
 	j.Data.Features = append(j.Data.Features, Feature{Numeric: "a", Category: "b"})
 	j.Data.Label.Map = map[string]float64{}
 	j.Data.Scale, j.Data.Train.Format = 2, ""
-	const want = `data.train.format: must not be empty; use libsvm, vw, csv, tsv, spaces, jsonl, text, documents, uci-bow, matrix-market, arrow, parquet, idx or avro
+	const want = `data.train.format: must not be empty; use libsvm, vw, csv, tsv, spaces, jsonl, text, documents, uci-bow, matrix-market, npz, arrow, parquet, idx or avro
 data.label.map: must not be empty; map each value to a label, such as {yes: 1, "*": 0}
 data.features[0].scale: must not be 0
 data.features[2].scale: is for features of kind numeric, and this one is category; remove it

@@ -59,7 +59,7 @@ func TestFaultsOfValues(t *testing.T) {
 		{"data.quality.max_bad_rows=x", `must be an integer, not "x"`},
 		{"data.quality.min_rows=9223372036854775808", "must be at most 9223372036854775807, not 9223372036854775808"},
 		{"data.train.format=cvs", `unknown value "cvs"; did you mean csv?`},
-		{"data.train.format=xml", `unknown value "xml"; use libsvm, vw, csv, tsv, spaces, jsonl, text, documents, uci-bow, matrix-market, arrow, parquet, idx or avro`},
+		{"data.train.format=xml", `unknown value "xml"; use libsvm, vw, csv, tsv, spaces, jsonl, text, documents, uci-bow, matrix-market, npz, arrow, parquet, idx or avro`},
 		{"data.train.path=ftp://bucket/a.svm", "URLs of ftp:// are not supported; use http://, https://, s3://, gs://, az://, hdfs:// or webhdfs://, or a file or directory"},
 		{"output=gs://b/o", `must be a directory or an s3:// URL, not "gs://b/o"`},
 		{`output=""`, "must not be empty"},

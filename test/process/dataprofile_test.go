@@ -94,7 +94,7 @@ func TestProfileErrors(t *testing.T) {
 	}{
 		{"none.csv: no such file or directory: correct the path", []string{"none.csv"}},
 		{"header.csv: no rows: give data with at least one", []string{"header.csv"}},
-		{`header.csv: unknown format "xls": the formats are arrow, csv, documents, idx, jsonl, libsvm, matrix-market, parquet, spaces, text, tsv, uci-bow, vw`, []string{"header.csv", "--format", "xls"}},
+		{`header.csv: unknown format "xls": the formats are arrow, csv, documents, idx, jsonl, libsvm, matrix-market, npz, parquet, spaces, text, tsv, uci-bow, vw`, []string{"header.csv", "--format", "xls"}},
 		{"--html nowhere/page.html: cannot write there: no such file or directory: choose another file", []string{"train.svm", "--html", "nowhere/page.html"}},
 		{"--html folder: is a directory: give a file name", []string{"train.svm", "--html", "folder"}},
 		{"train.svm: rows of format libsvm have no named columns: remove --label, or set the format if this is a table", []string{"train.svm", "--label", "y"}},

@@ -67,6 +67,7 @@ var order = [][]string{
 		"datashard/format/libsvm", "datashard/format/vw", "datashard/format/csv", "datashard/format/jsonl", "datashard/format/bow", "datashard/format/idx",
 		"datashard/format/columnar", "datashard/format/npz", "datashard/shardcache", "datashard/format/avro"},
 	{"datashard/connector/lake", "datashard/connector/store", "datashard/connector/objectstore", "datashard/format", "datashard/format/recode", "datashard/format/vectorcell",
+		"datashard/format/sparseblock",
 		"datashard/cachekey", "datashard/rawfile", "datashard/rowcache", "datashard/holdout"},
 	{"datashard/connector/lake/delta", "datashard/connector/lake/iceberg", "datashard/connector/lake/laketest", "datashard/connector/store/protobuf", "datashard/connector/store/rest", "datashard/connector/store/storetest", "datashard/connector/store/postgres/postgrestest"},
 	{"datashard/connector/store/postgres", "datashard/connector/store/kudu", "datashard/connector/store/hbase", "datashard/connector/store/mongodb", "datashard/connector/store/neo4j", "datashard/connector/lake/catalog"},
