@@ -75,6 +75,11 @@ func marginOf(rows *batch.CSR, i int, weights []float32) (margin float64, unknow
 	// Known returns the row's nonzeros in the first d columns. An exposure is the time or size over which a row's count
 	// was observed. With a log link, adding its logarithm makes the prediction proportional to it.
 	index, values, unknown := rows.Known(i, d)
-	margin = linalg.GatherDot(index, values, weights) + float64(weights[d])
+	if len(index) == d { // a row with all columns needs no indices, and gets the same bits without them
+		margin = linalg.DotSingles(values, weights[:d])
+	} else {
+		margin = linalg.GatherDot(index, values, weights)
+	}
+	margin += float64(weights[d])
 	return linalg.WithExposure(margin, rows.Exposure, i), unknown
 }

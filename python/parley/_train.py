@@ -17,7 +17,7 @@ from ._scratch import StrPath, scratch_directory
 
 # The value of `cluster` for a program that a scheduler starts several times.
 SCHEDULER = "env://"
-# The command can keep the parsed rows of a file of this size in memory.
+# The command can keep the parsed rows of files of this size in memory.
 UNCACHED_BYTES = 100 << 20
 
 
@@ -158,7 +158,7 @@ def train(
         if local and "train" in prepared.in_memory:
             # The user's cache would fill with copies of rows that no later job asks for.
             flags.append(f"--data-dir={scratch / 'cache'}")
-            if not _needs_cache(job, scratch, is_matrix=prepared.in_memory["train"] is not None):
+            if sum(file.stat().st_size for file in scratch.iterdir()) <= UNCACHED_BYTES:
                 flags.append("--cache-limit=0")
         if temporary:
             output = str(overrides["output"])
@@ -235,13 +235,6 @@ def _check_without_output(cluster: str | None, resume: bool | None) -> None:
             "env:// needs a secret: set an output that all ranks share, "
             "or give all ranks the same random text in PARLEY_SECRET"
         )
-
-
-def _needs_cache(job: StrPath | Mapping[str, Any], scratch: Path, is_matrix: bool) -> bool:
-    """Report whether parsed rows are worth caching on disk. Those of a matrix need no parsing, unless they are text."""
-    if is_matrix and isinstance(job, Mapping) and not {"text", "hash"} & set(job.get("data") or ()):
-        return False
-    return (scratch / "train.arrow").stat().st_size > UNCACHED_BYTES
 
 
 def _host_list(hosts: str | Sequence[str]) -> str:

@@ -14,7 +14,7 @@ import parley
 
 
 def numbers(done):
-    return np.loadtxt(done.stdout.splitlines())
+    return np.loadtxt(done.stdout.splitlines(), np.float32)
 
 
 @pytest.mark.filterwarnings("ignore:the training:parley.ParleyWarning")

@@ -53,7 +53,10 @@ def results(estimator, X):
 def test_a_pickle_gives_the_same_results(path):
     estimator, expected = pickle.loads(path.read_bytes())
     found = results(estimator, cases()[path.stem][1])
-    assert expected.pop("predict", None) == found.get("predict")
+    predictions = expected.pop("predict", None)
+    if predictions and isinstance(predictions[0], float):  # These releases have read the digits of a float32.
+        predictions = np.float32(predictions).tolist()
+    assert predictions == found.get("predict")
     for name, values in expected.items():
         np.testing.assert_allclose(found[name], values, rtol=1e-6, err_msg=name)
     assert clone(estimator).get_params() == estimator.get_params()
