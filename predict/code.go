@@ -113,17 +113,14 @@ func (s *Scorer) Close() {
 	}
 }
 
-// ScoreRequest is ScoreContext for a request to a server of a model whose Output is Named. Its rows may share a batch
-// with those of other requests, which can change the last digits.
+// ScoreRequest is ScoreContext for a request to a server of a model whose Output is Named. The last digits may differ:
+// see custom.Saved.Serve.
 func (s *Scorer) ScoreRequest(ctx context.Context, dst *Scores, rows *batch.CSR) (err error) {
 	s.reset(dst, rows)
-	if s.Method != nil { // only the rows of forward are joined
-		return s.scoreNamed(ctx, dst, rows)
-	}
 	if err := s.CheckExec(); err != nil {
 		return err
 	}
-	dst.Named, err = s.program.JoinedOutputs(ctx, rows)
+	dst.Named, err = s.program.Serve(ctx, s.Method, rows)
 	return err
 }
 
@@ -132,10 +129,6 @@ func (s *Scorer) scoreNamed(ctx context.Context, dst *Scores, rows *batch.CSR) (
 	if err := s.CheckExec(); err != nil {
 		return err
 	}
-	if s.Method != nil {
-		dst.Named, err = s.program.Call(ctx, s.Method, rows)
-		return err
-	}
-	dst.Named, err = s.program.Outputs(ctx, rows)
+	dst.Named, err = s.program.Call(ctx, s.Method, rows)
 	return err
 }

@@ -109,6 +109,7 @@ func (s *Schema) Rows() *RowEncoder {
 	r.OnIgnored = nil
 	r.sparse.row = sparseRowForm{}
 	r.requests = requestBuffer{}
+	r.fields.shared.reset()
 	clear(r.fields.last)
 	clear(r.fields.lacking)
 	clear(r.unseen.Counts)

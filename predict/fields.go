@@ -21,13 +21,19 @@ type fieldBuffer struct {
 	spellings []int
 	// lacking counts, for each input, the rows that have not set it.
 	lacking []int
+	shared  sharedFields
 	batch   table.Batch
 }
 
 func (r *RowEncoder) prepareFields() {
-	f, inputs := &r.fields, r.schema.Inputs
-	f.cells, f.last = make([]table.Column, len(inputs)), make([]int, len(inputs))
-	f.lacking, f.spellings = make([]int, len(inputs)), make([]int, len(inputs))
+	inputs := r.schema.Inputs
+	r.fields = fieldBuffer{
+		cells:     make([]table.Column, len(inputs)),
+		last:      make([]int, len(inputs)),
+		spellings: make([]int, len(inputs)),
+		lacking:   make([]int, len(inputs)),
+	}
+	r.fields.shared.lists = listWords(r.schema)
 	r.applier = r.schema.bind(inputs)
 }
 
@@ -80,6 +86,7 @@ func (r *RowEncoder) EndVector(name []byte, length int) {
 // setInput sets an input of the current row. A field with its exact name goes before those in another case.
 func (r *RowEncoder) setInput(i int, c Cell, exact bool) {
 	f := &r.fields
+	f.shared.note(i, c, exact)
 	isSet := f.last[i] > r.count
 	hasExact := isSet && f.spellings[i] == 0
 	if r.first > 0 && r.omits(i) { // the rows of earlier batches have got the default
@@ -103,19 +110,24 @@ func (r *RowEncoder) setInput(i int, c Cell, exact bool) {
 
 // put sets the cell of an input in the current row.
 func (r *RowEncoder) put(i int, c Cell) {
-	column, row, start := &r.fields.cells[i], r.count-r.first, len(r.text)
+	column := &r.fields.cells[i]
+	row := r.count - r.first
+	start := len(r.text)
 	if c.Binary && len(c.Text) >= 16 && r.schema.transform.HasLegacyNumbers() {
 		x, _ := strconv.ParseFloat(string(c.Text), 64)
 		c.Text = table.AppendLegacyNumber(nil, x)
 	}
 	r.appendText(c.Text)
-	column.Start, column.End = append(column.Start[:row], uint32(start)), append(column.End[:row], uint32(len(r.text)))
-	column.Missing, column.Plain = append(column.Missing[:row], c.Missing), append(column.Plain[:row], c.Plain)
+	column.Start = append(column.Start[:row], uint32(start))
+	column.End = append(column.End[:row], uint32(len(r.text)))
+	column.Missing = append(column.Missing[:row], c.Missing)
+	column.Plain = append(column.Plain[:row], c.Plain)
 	column.Zone = c.Zone
 }
 
 func (r *RowEncoder) endFields() {
-	f, s := &r.fields, r.schema
+	f := &r.fields
+	s := r.schema
 	if r.added > 0 && r.added != len(s.order) {
 		r.Reject("it has %d positional values, but the model expects %d: use field names, or pass %.400s",
 			r.added, len(s.order), strings.Join(s.order, ", "))
@@ -136,11 +148,19 @@ func (r *RowEncoder) endFields() {
 func (r *RowEncoder) makeFields() table.BadRows {
 	b := &r.fields.batch
 	applier, cells := r.sentFields()
-	b.Rows, b.Bad, b.Columns = r.count-r.first, b.Bad[:0], slices.Clip(cells[:len(applier.Want())])
+	b.Rows = r.count - r.first
+	b.Bad = b.Bad[:0]
+	b.Columns = slices.Clip(cells[:len(applier.Want())])
 	b.End(r.text)
 	applier.Apply(&r.encoded, b)
+	if len(b.Bad) == 0 {
+		r.fields.shared.copyLists(&r.encoded)
+	}
 	return b.Bad
 }
+
+// HasInput reports whether any row so far has had one of Schema.Inputs. The model must have named fields.
+func (r *RowEncoder) HasInput(i int) bool { return r.fields.last[i] > 0 }
 
 // omits reports whether a user's model gets the default of an argument in place of an input, since no row has had it.
 func (r *RowEncoder) omits(input int) bool {

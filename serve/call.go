@@ -79,8 +79,13 @@ func (s *Server) predictWith(w http.ResponseWriter, q *http.Request, m *servedMo
 		return httpErrorf(http.StatusTooManyRequests, "rate limit of %v requests per second exceeded (--max-rate): wait, or batch several rows in one request", s.rate.Limit())
 	}
 	c := calls.Get().(*call)
-	c.server, c.model, c.version, c.ctx, c.deadline = s, m, v, q.Context(), began.Add(s.config.Limits.Time)
-	c.top, c.contentType = defaultTop, jsonType
+	c.server = s
+	c.model = m
+	c.version = v
+	c.ctx = q.Context()
+	c.deadline = began.Add(s.config.Limits.Time)
+	c.top = defaultTop
+	c.contentType = jsonType
 	if err := c.process(w, q, read, began); err != nil {
 		c.release()
 		s.logFailure(m, v, err)
@@ -121,7 +126,8 @@ func isDueForLog(last *atomic.Int64, now time.Time) bool {
 // process reads a request, computes its outputs, and records it if the server has a record.
 func (c *call) process(w http.ResponseWriter, q *http.Request, read requestParser, began time.Time) error {
 	if c.reserve(c.bytes()) != nil { // the buffers of an earlier request exceed the budget
-		c.body, c.outputs = nil, nil
+		c.body = nil
+		c.outputs = nil
 	}
 	err := c.readBody(q)
 	if err == nil {
@@ -192,13 +198,18 @@ func (c *call) semaphore() chan struct{} {
 // run scores the rows batch by batch with the call's model version. live is false for a shadow model.
 func (c *call) run(each func(*call, *batch.CSR) error, live bool) error {
 	model := c.rowModel()
-	c.sink.Model, c.sink.Rows, c.each = model, model.Rows(), each
+	c.sink.Model = model
+	c.sink.Rows = model.Rows()
+	c.each = each
 	defer c.sink.Rows.Release()
 	if live && c.hasOutput(similar) {
 		c.sink.Rows.OnIgnored = c.refuseFilterField
 	}
 	if err := c.source(&c.sink); err != nil {
 		return err
+	}
+	if c.isQueryWithoutSearch() {
+		return errSearchNotRequested
 	}
 	c.rows = c.sink.Rows.Count()
 	err := c.score(c.sink.Rows.Last())

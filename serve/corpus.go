@@ -137,6 +137,7 @@ const whereParameter = "where"
 
 // errWhereUnused refuses a filter that would have no effect, since the client would take the answer for a filtered one.
 var errWhereUnused = errors.New("where filters only the output similar, of a model with --corpus: request that output, " +
+	`as with "params": {"similar": true}, ` +
 	"or remove where. To limit recommendations, give a row candidates or exclude")
 
 // readWhere reads the filter of a request, if it has one.

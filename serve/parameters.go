@@ -100,6 +100,10 @@ func (c *call) checkPlace(name string, value jsonl.Cursor, place string) {
 			`"outputs": [{"name": %[1]q}]`, name)
 	case name == contextParameter && value.Peek() == '{':
 		advice = `put it in the request's "params", or repeat its fields in each row or tensor`
+	case name == "filter" && (c.version.Corpus != nil || recommends):
+		advice = c.filterAdvice()
+	case place == amongParameters && c.version.readsField(name):
+		advice = fmt.Sprintf(`put it in each row, or share it with "params": {"context": {%q: ...}}`, name)
 	case place == amongParameters:
 	case name == topParameter, name == whereParameter, name == intervalParameter, recommends && name == includeSeenParameter:
 		advice = `put it in the request's "params", or in the Open Inference Protocol in its "parameters"`
@@ -107,6 +111,21 @@ func (c *call) checkPlace(name string, value jsonl.Cursor, place string) {
 	if advice != "" {
 		c.misplaced = fmt.Errorf("%q has no effect %s: %s", name, place, advice)
 	}
+}
+
+func (c *call) filterAdvice() string {
+	if c.version.Corpus == nil {
+		return fmt.Sprintf("put %q or %q in each row", predict.CandidatesField, predict.ExcludeField)
+	}
+	return `give a condition as the parameter "where", as in "where": "year >= 2020"`
+}
+
+// readsField reports whether the rows of any request to a version may have a field.
+func (v *version) readsField(name string) bool {
+	reads := func(m *predict.Model) bool {
+		return m != nil && (m.Input([]byte(name)) != nil || m.ReadsWithin([]byte(name)))
+	}
+	return reads(v.Model) || reads(v.Query)
 }
 
 // checkMembers is checkPlace for all members of an object. It ignores other values.

@@ -50,6 +50,13 @@ func TestMisplacedParametersAreRefused(t *testing.T) {
 		`{"inputs":[{"name":"x","shape":[1,2],"datatype":"BYTES","data":["100","Oslo"]}],"parameters":{"explanation":true}}`)
 }
 
+func TestParametersThatMeanSomethingElseAreRefused(t *testing.T) {
+	newTested(t).expect(400, `{\"context\": {\"city\"`, homes, `{"instances":[{"size":100}],"params":{"city":"Oslo"}}`)
+	s := servingFilms(t)
+	s.expect(400, `{\"context\": {\"user\"`, films, `{"instances":[{"items":["Tron"]}],"params":{"user":"7"}}`)
+	s.expect(400, `put \"candidates\"`, films, `{"instances":["7"],"params":{"filter":"year > 2000"}}`)
+}
+
 func TestAllAbsentFieldsAreNamed(t *testing.T) {
 	newTested(t).expect(400, `the fields [\"size\" \"city\"]`, homes, `{"instances":[{"town":"Oslo"}]}`)
 }

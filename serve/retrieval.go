@@ -32,6 +32,32 @@ func (c *call) rowModel() *predict.Model {
 // errRetrievesAlone refuses a search of items together with outputs that need other fields.
 var errRetrievesAlone = errors.New("similar reads other fields than the model's outputs: request it alone")
 
+// errSearchNotRequested refuses rows that have only the fields of a query as a request for predictions.
+var errSearchNotRequested = errors.New(`the rows have no field of an item: to search items, add "params": ` +
+	`{"similar": true}, or in the Open Inference Protocol "outputs": [{"name": "similar"}]. To score given items, ` +
+	"add their fields")
+
+// isQueryWithoutSearch reports whether the call asks for predictions, which need fields of items, but has none of them.
+func (c *call) isQueryWithoutSearch() bool {
+	if c.version.Output != predict.Named || c.retrieves() || c.sink.Rows.Count() == 0 {
+		return false
+	}
+	towers := c.version.Job.Model.Module.Retrieval
+	if towers == nil {
+		return false
+	}
+	isNeeded := false
+	for i, in := range c.sink.Model.Inputs {
+		if towers.Item.Reads(in.Name) && !towers.Query.Reads(in.Name) {
+			if c.sink.Rows.HasInput(i) {
+				return false
+			}
+			isNeeded = isNeeded || !in.Optional && !in.Rare && !in.HasDefault
+		}
+	}
+	return isNeeded
+}
+
 // searchItems returns the best items for a row of the current batch.
 func (c *call) searchItems(ctx context.Context, features *batch.CSR, row int) ([]corpus.Hit, error) {
 	hits, err := c.version.documents.SearchItems(ctx, c.scores.Values(0, row), c.top, c.where, c.sink.Rows.Excluded(row))

@@ -3,6 +3,7 @@
 
 import argparse
 import contextlib
+import dataclasses
 import http.client
 import json
 import os
@@ -11,11 +12,12 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
+import dcn
 import numpy as np
 import pandas as pd
 import psutil
@@ -29,28 +31,90 @@ HERE = Path(__file__).resolve().parent
 USERS, ITEMS, HISTORY, CANDIDATES, CLIENTS = 5000, 20_000, 20, 500, 16
 
 
-def random_rows(count: int, seed: int) -> list[dict[str, Any]]:
+Row = dict[str, Any]
+
+
+def history_rows(count: int, seed: int) -> list[Row]:
     random = np.random.default_rng(seed)
     items = np.char.add("i", random.integers(ITEMS, size=(count, 1 + HISTORY)).astype(str)).tolist()
     return [{"user": f"u{random.integers(USERS)}", "item": item, "history": history} for item, *history in items]
 
 
-def train(binary: str) -> None:
-    """Trains the ranker into the folder ranker, and exports it for the peer."""
-    rows = pd.DataFrame(random_rows(20_000, seed=1))
-    rows.assign(click=np.arange(len(rows)) % 2).to_parquet("clicks.parquet")
-    tables = {"users": "user", "items": ["item", "history"]}
-    model = {"kind": "custom", "torch": f"{HERE}/ranker.py:Ranker", "tables": tables, "lengths": {"history": HISTORY}}
-    run = {"epochs": 1, "workers": 1}
-    job = {"name": "ranker", "data": {"train": "clicks.parquet"}, "model": model, "run": run, "output": "ranker"}
+def click_rows(count: int, seed: int) -> list[Row]:
+    random = np.random.default_rng(seed)
+    numbers = (random.normal(size=(count, len(dcn.NUMBERS))) / 4).round(3).tolist()
+    ids = np.char.add("v", random.integers(1000, size=(count, len(dcn.CATEGORIES))).astype(str)).tolist()
+    names = dcn.NUMBERS + dcn.CATEGORIES
+    return [dict(zip(names, first + rest, strict=True)) for first, rest in zip(numbers, ids, strict=True)]
+
+
+@dataclasses.dataclass
+class Ranker:
+    torch: str
+    tables: dict[str, list[str]]
+    lengths: dict[str, int]
+    label: str
+    rows: Callable[[int, int], list[Row]]
+    of_candidate: list[str]  # the other fields are the context
+
+
+RANKERS = {
+    "attention": Ranker(
+        "ranker.py:Ranker",
+        {"users": ["user"], "items": ["item", "history"]},
+        {"history": HISTORY},
+        "click",
+        history_rows,
+        ["item"],
+    ),
+    "dcn": Ranker(
+        "dcn.py:DCN",
+        {f"tables.{name}": [name] for name in dcn.CATEGORIES},
+        {},
+        "label",
+        click_rows,
+        dcn.NUMBERS[:3] + dcn.CATEGORIES[:5],
+    ),
+}
+
+
+class Positional(torch.nn.Module):
+    """Takes the columns of a module in their order, for the exporter."""
+
+    def __init__(self, module: torch.nn.Module, names: list[str]) -> None:
+        super().__init__()
+        self.module = module
+        self.names = names
+
+    def forward(self, columns: list[torch.Tensor]) -> Any:
+        return self.module(**dict(zip(self.names, columns, strict=True)))
+
+
+def train(binary: str, ranker: Ranker) -> None:
+    """Trains a ranker into the folder ranker, and exports it for the peer."""
+    rows = pd.DataFrame(ranker.rows(20_000, 1))
+    rows.assign(**{ranker.label: np.arange(len(rows)) % 2}).to_parquet("clicks.parquet")
+    data = {"train": "clicks.parquet", "read": {ranker.label: "number"}}
+    model = {"kind": "custom", "torch": f"{HERE}/{ranker.torch}", "tables": ranker.tables, "lengths": ranker.lengths}
+    job = {"name": "ranker", "data": data, "model": model, "run": {"epochs": 1, "workers": 1}, "output": "ranker"}
     Path("job.yaml").write_text(json.dumps(job))
     subprocess.run([binary, "train", "job.yaml"], check=True, capture_output=True)
     loaded = parley.torch.load("ranker")
-    ids = [{name: row for row, name in enumerate(loaded.ids(table)) if name} for table in tables]
+    ids = {
+        column: {name: row for row, name in enumerate(loaded.ids(table)) if name}
+        for table, columns in ranker.tables.items()
+        for column in columns
+    }
     Path("ids.json").write_text(json.dumps(ids))
     inputs = loaded.encode(rows[:8])
-    shapes = {name: {0: "rows"} for name in inputs}
-    torch.onnx.export(loaded.module, (), "ranker.onnx", kwargs=inputs, dynamic_shapes=shapes, verbose=False)
+    torch.onnx.export(
+        Positional(loaded.module, list(inputs)).eval(),
+        (list(inputs.values()),),
+        "ranker.onnx",
+        input_names=list(inputs),
+        dynamic_shapes=([{0: "rows"}] * len(inputs),),
+        verbose=False,
+    )
 
 
 class Server:
@@ -91,37 +155,46 @@ def running(*command: str) -> Iterator[Server]:
             process.terminate()
 
 
-def measure(name: str, server: Server) -> list[float]:
+def ranking_bodies(ranker: Ranker, rows: list[Row]) -> list[str]:
+    candidates = [{name: row[name] for name in ranker.of_candidate} for row in rows[:CANDIDATES]]
+    contexts = [{name: row[name] for name in row if name not in ranker.of_candidate} for row in rows[:200]]
+    return [json.dumps({"instances": candidates, "params": {"context": context}}) for context in contexts]
+
+
+def measure(name: str, server: Server, ranker: Ranker) -> list[float]:
     """Prints a line of figures, and returns the predictions."""
-    rows = random_rows(16_000, seed=2)
+    rows = ranker.rows(16_000, 2)
     single = [json.dumps({"instances": [row]}) for row in rows]
-    candidates = [{"item": row["item"]} for row in rows[:CANDIDATES]]
-    contexts = [{"user": row["user"], "history": row["history"]} for row in rows[:200]]
-    ranking = [json.dumps({"instances": candidates, "params": {"context": context}}) for context in contexts]
-    warm_until = time.monotonic() + 8  # Parley starts further processes under load
+    warm_until = time.monotonic() + 8  # Parley starts further processes under load, and traces the module
     while time.monotonic() < warm_until:
         server.post_concurrently(single[:1000])
     before = server.processor_seconds()
     predictions = server.post_concurrently(single)
     rate = len(single) / (server.processor_seconds() - before)
     alone, _ = server.post(single[:2000])
-    ranked, scores = server.post(ranking)
-    print(f"{name}\t{rate:.0f}\t{1000 * statistics.median(alone):.2f}\t{1000 * statistics.median(ranked):.2f}")
+    ranked, scores = server.post(ranking_bodies(ranker, rows))
+    medians = [f"{1000 * statistics.median(seconds):.2f}" for seconds in (alone, ranked)]
+    print(name, f"{rate:.0f}", *medians, sep="\t", flush=True)
     return predictions + scores
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("binary", type=Path, help="the program parley")
-    binary = str(parser.parse_args().binary.resolve())
-    os.environ |= {"PARLEY": binary, "PARLEY_PYTHON": sys.executable}
+    parser.add_argument("binaries", type=Path, nargs="+", help="the program parley; the first one trains")
+    parser.add_argument("--ranker", choices=RANKERS, default="attention")
+    options = parser.parse_args()
+    binaries = [str(path.resolve()) for path in options.binaries]
+    ranker = RANKERS[options.ranker]
+    os.environ |= {"PARLEY": binaries[0], "PARLEY_PYTHON": sys.executable}
     with tempfile.TemporaryDirectory() as work, contextlib.chdir(work):
-        train(binary)
+        train(binaries[0], ranker)
         print("server\trequests for each CPU second, of 16 clients\tms for one row\tms for 500 candidates")
-        with running(binary, "serve", "ranker", "--allow-exec", "--http", "127.0.0.1:0", "--log", "warn") as server:
-            own = measure("Parley", server)
+        own = []
+        for binary in binaries:
+            with running(binary, "serve", "ranker", "--allow-exec", "--http", "127.0.0.1:0", "--log", "warn") as server:
+                own.append(measure(Path(binary).name, server, ranker))
         with running(sys.executable, str(HERE / "serving_peer.py")) as server:
-            other = measure("FastAPI", server)
+            other = measure("FastAPI", server, ranker)
     print(f"The predictions differ by at most {np.abs(np.subtract(own, other)).max():.1e}.")
 
 

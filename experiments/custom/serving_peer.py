@@ -15,26 +15,24 @@ UNSEEN_ROW = 1
 options = onnxruntime.SessionOptions()
 options.intra_op_num_threads = 1
 session = onnxruntime.InferenceSession("ranker.onnx", options)
-users, items = json.loads(Path("ids.json").read_text())
+ids = json.loads(Path("ids.json").read_text())
 
 
-def encode(row: dict[str, Any]) -> dict[str, Any]:
-    encoded: dict[str, Any] = {}
-    if "user" in row:
-        encoded["user"] = users.get(row["user"], UNSEEN_ROW)
-    if "item" in row:
-        encoded["item"] = items.get(row["item"], UNSEEN_ROW)
-    if "history" in row:
-        encoded["history"] = [items.get(item, UNSEEN_ROW) for item in row["history"]]
-    return encoded
+def encode(name: str, values: list[Any]) -> np.ndarray:
+    if name not in ids:
+        return np.array(values, dtype=np.float32)
+    rows = ids[name]
+    if isinstance(values[0], list):
+        return np.array([[rows.get(item, UNSEEN_ROW) for item in items] for items in values])
+    return np.array([rows.get(item, UNSEEN_ROW) for item in values])
 
 
 async def predict(request: Request) -> JSONResponse:
     body = await request.json()
-    rows = [encode(row) for row in body["instances"]]
-    inputs = {name: np.array([row[name] for row in rows]) for name in rows[0]}
-    for name, value in encode(body.get("params", {}).get("context", {})).items():
-        inputs[name] = np.repeat(np.array([value]), len(rows), axis=0)
+    rows = body["instances"]
+    inputs = {name: encode(name, [row[name] for row in rows]) for name in rows[0]}
+    for name, value in body.get("params", {}).get("context", {}).items():
+        inputs[name] = np.repeat(encode(name, [value]), len(rows), axis=0)
     return JSONResponse({"predictions": session.run(None, inputs)[0].tolist()})
 
 

@@ -3,6 +3,7 @@ package custom
 // This file computes the outputs of a model by a method: forward, or any other of a PyTorch module.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -136,23 +137,34 @@ func rowOfOnes(e *usermodel.Encoding) (words []float32) {
 	return words
 }
 
-// Call is Outputs for a result of Method.
+// Call is Outputs for a result of Method, or for forward if m is nil.
 func (s *Saved) Call(ctx context.Context, m *usermodel.Method, rows *batch.CSR) ([][]float32, error) {
-	return callRows(s.methodBatch(ctx), m, rows, s.job.Run.Batch)
+	return callRows(s.methodBatch(ctx), cmp.Or(m, s.forward), rows, s.job.Run.Batch)
 }
 
 func (s *Saved) methodBatch(ctx context.Context) methodBatch {
 	return func(m *usermodel.Method, words []float32, starts []uint32) ([]modelprocess.Output, error) {
-		var b modelBatch
-		b.set(s.module.Encoding, words, starts)
-		request := b.call(s.module.Encoding, m)
-		if err := s.readTables(request, &b); err != nil {
+		request, _, err := s.requestFor(m, words, starts)
+		if err != nil {
 			return nil, err
 		}
-		var result modelprocess.Result
-		err := s.use(ctx, func(p *modelprocess.Process, has *processState) error {
-			return has.computeWith(ctx, p, s.dense, request, &result)
-		})
-		return result.Outputs, err
+		return s.compute(ctx, request)
 	}
+}
+
+// requestFor returns the request for the outputs of a methodBatch, and modelBatch.absent.
+func (s *Saved) requestFor(m *usermodel.Method, words []float32, starts []uint32) (*modelprocess.Request, []bool, error) {
+	var b modelBatch
+	b.set(s.module.Encoding, words, starts)
+	request := b.call(s.module.Encoding, m)
+	return request, b.absent, s.readTables(request, &b)
+}
+
+// compute has a process compute the outputs of a request, which it does not change.
+func (s *Saved) compute(ctx context.Context, request *modelprocess.Request) ([]modelprocess.Output, error) {
+	var result modelprocess.Result
+	err := s.use(ctx, func(p *modelprocess.Process, has *processState) error {
+		return has.computeWith(ctx, p, s.dense, new(*request), &result)
+	})
+	return result.Outputs, err
 }

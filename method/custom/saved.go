@@ -5,7 +5,6 @@ import (
 	"context"
 	"os"
 	"os/exec"
-	"runtime"
 	"slices"
 	"sync"
 
@@ -42,6 +41,7 @@ type Saved struct {
 	file    *artifact.TensorFile
 	held    [][]float32 // by Module.Tables; nil for a table that stays in the file
 	joiner  *joiner
+	graphs  *graphs
 
 	mu struct {
 		sync.Mutex
@@ -59,7 +59,7 @@ func Open(stored *artifact.Model, j *job.Job, print func(line string)) (_ *Saved
 	}
 	s := &Saved{job: onThisMachine(j), module: module, keys: newKeyMap(module), print: print, dense: new(tensorSet)}
 	s.forward = module.Forward()
-	s.joiner = &joiner{module: module, most: runtime.GOMAXPROCS(0), compute: s.Outputs, dependent: s.reportDependence}
+	s.prepareServing()
 	if s.archive, err = stored.Read(artifact.CodeFile); err != nil {
 		return nil, err
 	}
@@ -148,6 +148,7 @@ func (s *Saved) Start(ctx context.Context) error {
 
 // Close ends the processes. It may be called more than once.
 func (s *Saved) Close() {
+	defer s.graphs.running.Wait()
 	defer s.joiner.running.Wait() // its batches fail from now on
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -160,18 +161,7 @@ func (s *Saved) Close() {
 
 // Outputs returns the values of each of Module.Outputs for some rows, row by row. Those of bad rows are 0.
 func (s *Saved) Outputs(ctx context.Context, rows *batch.CSR) ([][]float32, error) {
-	return s.Call(ctx, s.forward, rows)
-}
-
-// JoinedOutputs is Outputs for good rows, which may share their batch with those of concurrent calls.
-func (s *Saved) JoinedOutputs(ctx context.Context, rows *batch.CSR) ([][]float32, error) {
-	return s.joiner.outputs(ctx, rows)
-}
-
-func (s *Saved) reportDependence() {
-	if s.print != nil {
-		s.print("(its outputs depend on the other rows of a batch, so concurrent requests are not joined)")
-	}
+	return s.Call(ctx, nil, rows)
 }
 
 // scatterOutput copies an output of a batch of so many rows to the given rows of dst.

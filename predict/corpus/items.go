@@ -42,7 +42,7 @@ func ItemsInput(in offline.Input, item *predict.Scorer) (offline.Input, error) {
 	if id := item.IDColumn(); id != "" && !slices.Contains(in.Keep, id) {
 		in.Keep = append(slices.Clip(in.Keep), id)
 	}
-	return in.Detached(item.Stored)
+	return in, nil
 }
 
 // appendFinite appends a vector as it is, and reports whether all its elements are finite.

@@ -146,6 +146,8 @@ def test_served_items_equal_numpy(trained):
         assert "logit" in post({"instances": [rows[0] | {"item": 3, "price": 1}]})[0]
         assert "put it in each row" in post({"instances": rows, "params": {"similar": True, "exclude": [1]}})
         query = {name: rows[0][name] for name in ("user", "history")}
+        assert "to search items, add" in post({"instances": [query]})
+        assert "give a condition" in post({"instances": [query], "params": {"similar": True, "filter": "price < 0"}})
         for mistake, advice in [({"exclude": "1,2"}, "give a list"), ({"excludes": [1]}, "did you mean")]:
             assert advice in post({"instances": [query | mistake], "params": {"similar": True}})
 

@@ -21,11 +21,11 @@ func Inputs(inputs jsonl.Cursor) Source {
 			for i := range columns {
 				c := &columns[i]
 				c.values.More()
-				if start := c.values; unnamed && start.Peek() == '[' {
+				if unnamed && c.values.Peek() == '[' {
 					s.row(&c.values)
 				} else {
+					s.Echo.element(c.name, new(c.values))
 					s.element(c.name, &c.values)
-					s.Echo.element(c.name, start, c.values)
 				}
 			}
 			if err := s.End(); err != nil {

@@ -174,14 +174,9 @@ func (e *Echo) instance(start, end jsonl.Cursor) {
 	case start.Peek() == '{' && e.verbatim && !e.shared:
 		e.object = end.Since(start)
 	case start.Peek() == '{' && !isBase64(start):
-		for start.Enter(); start.More(); {
-			name := start.Key()
-			value := start
-			start.Skip()
-			e.field(name, value, start)
-		}
+		e.members(start, asField)
 	case start.Peek() == '[' && onlyArray(e.model) != nil:
-		e.field(onlyArray(e.model), start, end)
+		e.field(onlyArray(e.model), &start)
 	case e.model.Sparse:
 		e.key([]byte(predict.FeaturesField))
 		e.value(&start)
@@ -202,32 +197,49 @@ func (e *Echo) leaves(c *jsonl.Cursor) {
 	}
 }
 
-// field adds a field whose JSON lies between two cursors.
-func (e *Echo) field(name []byte, start, end jsonl.Cursor) {
+// members adds the members of an object.
+func (e *Echo) members(c jsonl.Cursor, form memberForm) {
+	if e == nil {
+		return
+	}
+	for c.Enter(); c.More(); {
+		if form == asElement {
+			e.element(c.Key(), &c)
+		} else {
+			e.field(c.Key(), &c)
+		}
+	}
+}
+
+// field adds the value at a cursor as a field, and moves the cursor past it.
+func (e *Echo) field(name []byte, c *jsonl.Cursor) {
 	if e == nil {
 		return
 	}
 	e.key(name)
 	if e.verbatim {
-		e.text = append(e.text, end.Since(start)...)
+		start := *c
+		c.Skip()
+		e.text = append(e.text, c.Since(start)...)
 	} else {
-		e.value(&start)
+		e.value(c)
 	}
 }
 
 // element is field for one row's value of a column. Like Sink.element, it unwraps arrays of one element.
-func (e *Echo) element(name []byte, start, end jsonl.Cursor) {
+func (e *Echo) element(name []byte, c *jsonl.Cursor) {
 	if e == nil {
 		return
 	}
-	for start.Peek() == '[' && !e.model.ReadsWithin(name) && !e.model.IsList(name) &&
-		!e.model.TakesArray(name) && length(start) == 1 {
-		start.Enter()
-		start.More()
-		end = start
-		end.Skip()
+	if c.Peek() != '[' || e.model.ReadsWithin(name) || e.model.IsList(name) || e.model.TakesArray(name) ||
+		length(*c) != 1 {
+		e.field(name, c)
+		return
 	}
-	e.field(name, start, end)
+	c.Enter()
+	c.More()
+	e.element(name, c)
+	c.More()
 }
 
 // value rewrites the JSON at a cursor, and moves the cursor past it.

@@ -19,10 +19,10 @@ func Instances(rows jsonl.Cursor) Source {
 
 // WithContext returns a source whose rows also get the fields of context, or rows itself if the request has none.
 func WithContext(rows Source, context jsonl.Cursor) Source {
-	return withContext(rows, context, (*Sink).fields)
+	return withContext(rows, context, asField)
 }
 
-func withContext(rows Source, context jsonl.Cursor, read func(*Sink, *jsonl.Cursor)) Source {
+func withContext(rows Source, context jsonl.Cursor, form memberForm) Source {
 	if first := context.Peek(); first == 0 || first == 'n' {
 		return rows
 	}
@@ -35,45 +35,48 @@ func withContext(rows Source, context jsonl.Cursor, read func(*Sink, *jsonl.Curs
 		}
 		end := s.End
 		defer func() { s.End = end }()
+		set := func() { s.members(new(context), form) }
 		s.End = func() error {
-			read(s, new(context))
+			s.Rows.SetShared(set)
+			s.Echo.members(context, form)
 			return end()
 		}
 		return rows(s)
 	}
 }
 
-// fields reads the members of an object.
-func (s *Sink) fields(c *jsonl.Cursor) {
+// memberForm says how the members of an object are read.
+type memberForm bool
+
+const (
+	asField   memberForm = false
+	asElement memberForm = true // a value may be wrapped in arrays of one element
+)
+
+// members reads the members of an object.
+func (s *Sink) members(c *jsonl.Cursor, form memberForm) {
 	for c.Enter(); c.More(); {
-		name := c.Key()
-		start := *c
-		s.field(name, c)
-		s.Echo.field(name, start, *c)
+		if form == asElement {
+			s.element(c.Key(), c)
+		} else {
+			s.field(c.Key(), c)
+		}
 	}
 }
 
 // Examples reads the examples of TensorFlow Serving's regress method: objects whose values may be wrapped in arrays of
 // one element. Each example also gets the fields of context, if the request has one.
 func Examples(examples, context jsonl.Cursor) Source {
-	return withContext(func(s *Sink) error {
-		return s.each(examples, func(s *Sink, c *jsonl.Cursor) {
-			if c.Peek() != '{' {
-				s.Rows.Reject(`it is not an object: give its fields, as in {"age": 31}`)
-				return
-			}
-			s.example(c)
-		})
-	}, context, (*Sink).example)
+	return withContext(func(s *Sink) error { return s.each(examples, (*Sink).example) }, context, asElement)
 }
 
 func (s *Sink) example(c *jsonl.Cursor) {
-	for c.Enter(); c.More(); {
-		name := c.Key()
-		start := *c
-		s.element(name, c)
-		s.Echo.element(name, start, *c)
+	if c.Peek() != '{' {
+		s.Rows.Reject(`it is not an object: give its fields, as in {"age": 31}`)
+		return
 	}
+	s.Echo.members(*c, asElement)
+	s.members(c, asElement)
 }
 
 // each reads the rows of an array.
@@ -156,9 +159,8 @@ func (s *Sink) named(names [][]byte, c *jsonl.Cursor) {
 	n := 0
 	for c.Enter(); c.More(); n++ {
 		if n < len(names) {
-			start := *c
+			s.Echo.field(names[n], new(*c))
 			s.field(names[n], c)
-			s.Echo.field(names[n], start, *c)
 		} else {
 			c.Skip()
 		}
@@ -188,9 +190,7 @@ func (s *Sink) instance(c *jsonl.Cursor) {
 		s.unnamed(c)
 		return
 	}
-	for c.Enter(); c.More(); {
-		s.field(c.Key(), c)
-	}
+	s.members(c, asField)
 }
 
 // unnamed reads values without names. Arrays may be nested, as the lines of an image are.

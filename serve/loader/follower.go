@@ -49,12 +49,14 @@ func (l Loader) addCorpus(m *serve.Loaded) (err error) {
 }
 
 // follow returns the follower for a model whose files are still in place. It does not need them afterwards.
-func (l Loader) follow(m *predict.Scorer) (*follower, error) {
-	input, err := offline.Input{Path: l.Corpus, Encoding: l.Encoding, Keep: l.Keep, Method: m.Method}.Detached(m.Stored)
-	if err == nil && m.Method != nil {
-		input, err = corpus.ItemsInput(input, m)
+func (l Loader) follow(m *predict.Scorer) (_ *follower, err error) {
+	input := offline.Input{Path: l.Corpus, Encoding: l.Encoding, Keep: l.Keep}
+	if m.Method != nil {
+		if input, err = corpus.ItemsInput(input, m); err != nil {
+			return nil, err
+		}
 	}
-	if err != nil {
+	if input, err = input.Detached(m.Stored); err != nil {
 		return nil, err
 	}
 	reader := offline.Reader{Remote: l.Store, Warn: l.Warn}

@@ -38,7 +38,7 @@ var order = [][]string{
 	{"internal/usermodel/code", "internal/process/gpu", "internal/storage/datafile", "internal/process/memory", "internal/diagnostics/require", "internal/report/chart", "internal/stream/segment", "internal/rows/dictionary"},
 	{"internal/linalg", "internal/usermodel/modelprocess"},
 	{"internal/rows/table", "internal/linalg/gemm", "internal/linalg/gram"},
-	{"internal/parse/cell", "internal/linalg/topk"},
+	{"internal/parse/cell", "internal/linalg/topk", "internal/usermodel/graph"},
 	{"internal/parse/condition", "internal/migrate"},
 	{"internal/storage/partition"},
 	{"internal/numeric/stats", "internal/diagnostics/related", "internal/numeric/conformal", "internal/rows/batch", "internal/storage/record", "internal/net/exchange", "internal/storage/checkpoint", "internal/storage/source", "internal/net/pki"},

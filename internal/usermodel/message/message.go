@@ -55,6 +55,7 @@ const (
 	Inspect   Type = "inspect"   // check on a batch that a PyTorch module would train as in PyTorch
 	Outputs   Type = "outputs"   // compute a batch's outputs, in evaluation mode
 	Method    Type = "method"    // name the columns of a method of a PyTorch module
+	Trace     Type = "graph"     // record what a PyTorch module computes for Outputs
 )
 
 // The replies. A model process sends one for each request.
@@ -70,6 +71,7 @@ const (
 	TensorPrefix   = "tensor/"
 	OutputPrefix   = "output/"
 	ReportedPrefix = "reported/"
+	ConstantPrefix = "constant/"
 	LossName       = "loss"
 )
 
@@ -86,6 +88,10 @@ type Header struct {
 	// Method is set in Method, whose Result has Arguments. In Outputs it is called in place of forward.
 	Method    string               `json:"method,omitempty"`
 	Arguments []usermodel.Argument `json:"arguments,omitempty"`
+
+	// One of Graph and Untraceable is the Result of Trace. The latter completes "since the module ...".
+	Graph       *Graph `json:"graph,omitempty"`
+	Untraceable string `json:"untraceable,omitempty"`
 
 	// Tables and Columns are those that the job names, in Start.
 	Tables  []string `json:"tables,omitempty"`

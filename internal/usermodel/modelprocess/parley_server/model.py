@@ -151,6 +151,13 @@ class Model:
             self.module.train(training)
             self.training = training
 
+    def begin_batch(self, header: Header, training: bool) -> None:
+        """Undoes what earlier batches have changed."""
+        for dense in self.variables:
+            dense.restore()
+        self.set_mode(training)
+        self.device.seed(header.get("seed", 0))
+
     def answer(self, header: Header, inputs: dict[str, torch.Tensor]) -> Arrays:
         task = header["type"]
         if task == "initial":
@@ -159,10 +166,7 @@ class Model:
             inspect_model(self, header, inputs)
             return []
         training = task == "gradients"
-        for dense in self.variables:
-            dense.restore()
-        self.set_mode(training)
-        self.device.seed(header.get("seed", 0))
+        self.begin_batch(header, training)
         with torch.set_grad_enabled(training), self.device.algorithms(training):
             if task == "outputs":
                 arrays = self.outputs(inputs, header.get("method", "forward"))

@@ -29,6 +29,7 @@ def refuse(text: str) -> None:
 def serve(start: Header) -> None:
     from .model import Model
     from .steps import Stepper
+    from .tracing import trace
 
     sources = Sources(start["torch"]["file"], start["torch"].get("paths", {}))
     try:
@@ -45,7 +46,10 @@ def serve(start: Header) -> None:
         handler: Any = stepper if header["type"] in ("load", "step", "store") else model
         received = handler.receive(header)
         try:
-            fields, arrays = handler.reply(header, received)
+            if header["type"] == "graph":
+                fields, arrays = trace(model, header, received)
+            else:
+                fields, arrays = handler.reply(header, received)
         except Exception as error:
             fields, arrays = {"type": "error", "error": sources.describe(error), "full": is_full(error)}, []
         if fields.get("full"):  # the exception has held on to the batch's tensors until here
