@@ -71,11 +71,16 @@ func (s *Scorer) CheckExec() error {
 
 // Start starts the first process of a model that contains code, so that a fault such as a missing interpreter shows
 // before the first prediction. Calling it is optional. It does nothing for other models.
-func (s *Scorer) Start(ctx context.Context) error {
+func (s *Scorer) Start(ctx context.Context) error { return s.start(ctx, s.program.Start) }
+
+// StartServing is Start for a model whose rows will go to ScoreRequest.
+func (s *Scorer) StartServing(ctx context.Context) error { return s.start(ctx, s.program.StartServing) }
+
+func (s *Scorer) start(ctx context.Context, start func(context.Context) error) error {
 	if err := s.CheckExec(); err != nil || s.program == nil {
 		return err
 	}
-	if err := s.program.Start(ctx); err != nil {
+	if err := start(ctx); err != nil {
 		return StartError{err}
 	}
 	return nil

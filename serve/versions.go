@@ -49,6 +49,7 @@ type version struct {
 	Loaded
 	number   int
 	identity string // the model's artifact.Model.Identity
+	sha256   string // its artifact.Model.SHA256
 	since    time.Time
 	calls    *sync.RWMutex // each call has a read lock; nil unless the model contains code
 
@@ -68,7 +69,7 @@ const (
 
 // identify names the version in the headers of a response.
 func (v *version) identify(h http.Header) {
-	h[sha256Header] = []string{v.Stored.SHA256()}
+	h[sha256Header] = []string{v.sha256}
 	h[identityHeader] = []string{v.identity}
 	if v.Published > 0 {
 		h[publishedHeader] = []string{strconv.Itoa(v.Published)}
@@ -254,7 +255,8 @@ var errCorpus = errors.New("--corpus")
 
 // replace serves a model in place of old, unless it is incompatible or the same. old is nil for the first version.
 func (w *reloadingModel) replace(ctx context.Context, old *version, loaded Loaded) (swapped bool, err error) {
-	next := &version{Loaded: loaded, number: 1, identity: loaded.Stored.Identity(), since: time.Now()}
+	next := &version{Loaded: loaded, number: 1, identity: loaded.Stored.Identity(), since: time.Now(),
+		sha256: loaded.Stored.SHA256()}
 	if loaded.Output == predict.Named {
 		next.calls = new(sync.RWMutex)
 	}
@@ -290,7 +292,7 @@ func warmUp(ctx context.Context, m *predict.Model) error {
 		return nil
 	}
 	if m.Output == predict.Named { // no row is known to be valid for it
-		return m.Start(ctx)
+		return m.StartServing(ctx)
 	}
 	var scores predict.Scores
 	if err := m.Score(&scores, &batch.CSR{Labels: []float32{0}, Offsets: []uint32{0, 0}}, true); err != nil {

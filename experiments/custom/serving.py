@@ -42,7 +42,7 @@ def history_rows(count: int, seed: int) -> list[Row]:
 
 def click_rows(count: int, seed: int) -> list[Row]:
     random = np.random.default_rng(seed)
-    numbers = (random.normal(size=(count, len(dcn.NUMBERS))) / 4).round(3).tolist()
+    numbers = random.normal(size=(count, len(dcn.NUMBERS))).round(3).tolist()
     ids = np.char.add("v", random.integers(1000, size=(count, len(dcn.CATEGORIES))).astype(str)).tolist()
     names = dcn.NUMBERS + dcn.CATEGORIES
     return [dict(zip(names, first + rest, strict=True)) for first, rest in zip(numbers, ids, strict=True)]
@@ -53,6 +53,7 @@ class Ranker:
     torch: str
     tables: dict[str, list[str]]
     lengths: dict[str, int]
+    numbers: list[str]
     label: str
     rows: Callable[[int, int], list[Row]]
     of_candidate: list[str]  # the other fields are the context
@@ -63,6 +64,7 @@ RANKERS = {
         "ranker.py:Ranker",
         {"users": ["user"], "items": ["item", "history"]},
         {"history": HISTORY},
+        [],
         "click",
         history_rows,
         ["item"],
@@ -71,6 +73,7 @@ RANKERS = {
         "dcn.py:DCN",
         {f"tables.{name}": [name] for name in dcn.CATEGORIES},
         {},
+        dcn.NUMBERS,
         "label",
         click_rows,
         dcn.NUMBERS[:3] + dcn.CATEGORIES[:5],
@@ -93,8 +96,12 @@ class Positional(torch.nn.Module):
 def train(binary: str, ranker: Ranker) -> None:
     """Trains a ranker into the folder ranker, and exports it for the peer."""
     rows = pd.DataFrame(ranker.rows(20_000, 1))
+    for name in ranker.numbers:  # so that Parley's standardization changes nothing, and the peer needs none
+        rows[name] = (rows[name] - rows[name].mean()) / rows[name].std(ddof=0)
     rows.assign(**{ranker.label: np.arange(len(rows)) % 2}).to_parquet("clicks.parquet")
-    data = {"train": "clicks.parquet", "read": {ranker.label: "number"}}
+    data: Row = {"train": "clicks.parquet", "read": {ranker.label: "number"}}
+    if ranker.numbers:
+        data["features"] = [{"numeric": ranker.numbers}]
     model = {"kind": "custom", "torch": f"{HERE}/{ranker.torch}", "tables": ranker.tables, "lengths": ranker.lengths}
     job = {"name": "ranker", "data": data, "model": model, "run": {"epochs": 1, "workers": 1}, "output": "ranker"}
     Path("job.yaml").write_text(json.dumps(job))
@@ -165,7 +172,7 @@ def measure(name: str, server: Server, ranker: Ranker) -> list[float]:
     """Prints a line of figures, and returns the predictions."""
     rows = ranker.rows(16_000, 2)
     single = [json.dumps({"instances": [row]}) for row in rows]
-    warm_until = time.monotonic() + 8  # Parley starts further processes under load, and traces the module
+    warm_until = time.monotonic() + 15  # Parley starts further processes under load, and traces the module
     while time.monotonic() < warm_until:
         server.post_concurrently(single[:1000])
     before = server.processor_seconds()

@@ -25,7 +25,7 @@ import (
 
 const (
 	// A shape is traced after so many batches, which together have cost about as much as a trace does.
-	tracedAfter = 16
+	tracedAfter = 32
 	// So many batches must have had the module's outputs before a graph is believed.
 	checkedBatches = 8
 	// mostShapes and mostConstants bound the memory of a model's graphs. They share the constants that are equal.

@@ -44,7 +44,7 @@ func graphLoad(t *testing.T, trace *modelprocess.Trace, f func(float32) float32)
 
 func TestAGraphTakesOverFromTheModule(t *testing.T) {
 	wrong, calls, stops := graphLoad(t, identityTrace, func(x float32) float32 { return x })
-	if wrong != nil || calls > 40 || stops > 0 {
+	if wrong != nil || calls > 50 || stops > 0 {
 		t.Errorf("there were %d calls and %d stops, and wrong answers for %v", calls, stops, wrong)
 	}
 }

@@ -21,6 +21,18 @@ func (s *Saved) Serve(ctx context.Context, m *usermodel.Method, rows *batch.CSR)
 	return s.serveBatch(ctx, m, rows)
 }
 
+// StartServing is Start for a model that will Serve.
+func (s *Saved) StartServing(ctx context.Context) error {
+	return s.use(ctx, func(p *modelprocess.Process, _ *processState) error {
+		if !s.hasGraphs() {
+			return nil
+		}
+		return p.PrepareTraces(ctx)
+	})
+}
+
+func (s *Saved) hasGraphs() bool { return s.job.Model.Torch != "" && s.job.Model.Device != job.CUDA }
+
 func (s *Saved) prepareServing() {
 	s.joiner = &joiner{module: s.module, most: runtime.GOMAXPROCS(0)}
 	s.joiner.compute = func(ctx context.Context, rows *batch.CSR) ([][]float32, error) {
@@ -48,7 +60,7 @@ func (s *Saved) note(text string) {
 }
 
 func (s *Saved) serveBatch(ctx context.Context, m *usermodel.Method, rows *batch.CSR) ([][]float32, error) {
-	if s.job.Model.Torch == "" || s.job.Model.Device == job.CUDA {
+	if !s.hasGraphs() {
 		return s.Call(ctx, m, rows)
 	}
 	compute := func(m *usermodel.Method, words []float32, starts []uint32) ([]modelprocess.Output, error) {

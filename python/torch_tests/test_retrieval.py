@@ -161,6 +161,19 @@ def test_served_items_equal_numpy(trained):
         trained.check_hits(post(filtered), users, changed[changed["price"] < 0], 4)
 
 
+def test_a_graph_ranks_candidates_with_a_shared_history(trained, capfd):
+    candidates = pd.concat([CATALOG, CATALOG])  # more than a batch
+    with serving(trained.path, "--allow-exec") as post:
+        for user in trained.users()[["user", "history"]].to_dict("records") * 4:  # a trace is due after 32
+            rows = candidates.assign(user=user["user"], history=[user["history"]] * len(candidates))
+            with torch.no_grad():
+                want = trained.model.module(**trained.model.encode(rows))["logit"]
+            got = post({"instances": candidates.to_dict("records"), "params": {"context": user}})
+            np.testing.assert_allclose([row["logit"] for row in got], want, atol=1e-5)
+        assert "duplicate" in post({"instances": [{"item": 1}, {"history": [1]}], "params": {"context": user}})
+    assert "PyTorch computes all requests" not in capfd.readouterr().err
+
+
 def test_similar_equals_numpy(trained):
     CATALOG.to_csv("items.csv", index=False)
     users = trained.users()

@@ -116,12 +116,17 @@ func TestGraphsEqualPyTorchOrAreRefused(t *testing.T) {
 			"whole_table":   "reads a table",
 			"into_constant": "aten.add_",
 			"rounding":      "aten.div",
+			"remembering":   "aten.add",
 			"doubles":       "aten._to_copy",
 		} {
 			trace := c.trace(t, randomBatch(c.random, method, 4, 5))
 			if trace.Graph != nil || !strings.Contains(trace.Refusal, reason) {
 				t.Errorf("%s: the refusal is %q, want %q", method, trace.Refusal, reason)
 			}
+		}
+		// The module has kept a tensor of a trace, which must not break it.
+		if err := p.Compute(t.Context(), randomBatch(c.random, "remembering", 4, 5), new(modelprocess.Result)); err != nil {
+			t.Error(err)
 		}
 		for _, method := range []string{"", "attention", "pooling", "layouts", "in_place", "arithmetic", "by_rows"} {
 			t.Run(method, func(t *testing.T) { c.checkEqual(t, method) })

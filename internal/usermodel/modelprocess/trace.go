@@ -14,6 +14,13 @@ type Trace struct {
 	Constants map[string][]float32 // by message.Buffer.Source
 }
 
+// PrepareTraces has a PyTorch module's process import what the first Trace would, which takes most of a second.
+func (p *Process) PrepareTraces(ctx context.Context) error {
+	return p.exchange(ctx, message.Header{Type: message.Trace}, message.Body{}, func(h *message.Header) error {
+		return (&reply{arrays: h.Arrays}).end()
+	})
+}
+
 // Trace has a PyTorch module record its operations for batches like that of a request.
 func (p *Process) Trace(ctx context.Context, r *Request) (*Trace, error) {
 	if err := p.checkLengths(r, nil); err != nil {

@@ -119,5 +119,10 @@ class Cases(nn.Module):
     def rounding(self, n):
         return torch.div(n, 3, rounding_mode="floor")
 
+    def remembering(self, x):
+        last = getattr(self, "last", x)
+        self.last = x
+        return x + last
+
     def doubles(self, x):
         return x.double().exp()

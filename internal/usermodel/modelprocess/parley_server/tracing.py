@@ -10,7 +10,7 @@ from __future__ import annotations
 import contextlib
 import sys
 from collections.abc import Iterator
-from typing import Any, NoReturn
+from typing import Any, ClassVar, NoReturn
 
 import torch
 
@@ -24,34 +24,59 @@ PURE_MODULES = {"builtins", "torch", "math", "itertools", "collections", "_colle
 PURE_MODULES |= {"_abc", "_random"}
 
 
-class Traced(torch.Tensor):
-    """A tensor that depends on the request."""
+def reader(name: str) -> Any:
+    """Returns a method of Traced in place of one that reads a tensor's memory without an operator."""
 
-    __torch_function__ = torch._C._disabled_torch_function_impl  # type: ignore[assignment]
-    tracer: Tracer
+    def read(tensor: Traced, *args: Any, **kwargs: Any) -> Any:
+        if Tracer.active:
+            Tracer.active.refuse("reads the values of a tensor in Python")
+        return getattr(tensor.value, name)(*args, **kwargs)
+
+    return read
+
+
+class Traced(torch.Tensor):
+    """A tensor that depends on the request. If the module keeps it beyond its trace, it acts like its value."""
+
+    __torch_function__ = torch._C._disabled_torch_function_impl
+    tracer: Tracer | None  # whose graph computes it
     value: torch.Tensor  # in the batch that is traced
 
+    tolist = reader("tolist")
+    numpy = reader("numpy")
+    data_ptr = reader("data_ptr")
+    untyped_storage = reader("untyped_storage")
+    __array__ = reader("__array__")
+    __dlpack__ = reader("__dlpack__")
+    __repr__ = reader("__repr__")
+
     @classmethod
-    def __torch_dispatch__(cls, op: Any, types: Any, args: Any = (), kwargs: Any = None) -> Any:  # type: ignore[override]
-        tracers: list[Tracer] = []
+    def __torch_dispatch__(cls, op: Any, types: Any, args: Any = (), kwargs: Any = None) -> Any:
+        tracers: set[Tracer | None] = set()
 
         def unwrap(x: Any) -> Any:
             if isinstance(x, (list, tuple)):
                 return [unwrap(item) for item in x]
             if isinstance(x, Traced):
-                tracers.append(x.tracer)
+                tracers.add(x.tracer)
                 return x.value
             return x
 
         with profiled(None):
             values = unwrap(args)
             options = {name: unwrap(x) for name, x in (kwargs or {}).items()}
-            return tracers[0].record(op, args[0], values, options, set(tracers))
+            if not Tracer.active:
+                return op(*values, **options)
+            return Tracer.active.record(op, args[0], values, options, tracers)
 
-    def read(self, *_args: Any, **_kwargs: Any) -> NoReturn:
-        self.tracer.refuse("reads the values of a tensor in Python")
 
-    tolist = numpy = data_ptr = untyped_storage = __array__ = __dlpack__ = __repr__ = read  # type: ignore[assignment]
+def wrap(value: torch.Tensor, tracer: Tracer | None) -> Traced:
+    traced: Traced = torch.Tensor._make_wrapper_subclass(
+        Traced, value.shape, value.stride(), value.storage_offset(), dtype=value.dtype, device=value.device
+    )
+    traced.tracer = tracer
+    traced.value = value
+    return traced
 
 
 @contextlib.contextmanager
@@ -79,6 +104,8 @@ def reason_of(error: Exception, otherwise: str) -> str:
 class Tracer:
     """Records one call of a module."""
 
+    active: ClassVar[Tracer | None] = None
+
     def __init__(self) -> None:
         self.graph = Graph()
         # The first reason against a graph. It is kept, since the module may catch an exception.
@@ -88,14 +115,6 @@ class Tracer:
         self.refusal = self.refusal or reason
         raise UntraceableError(self.refusal)
 
-    def wrap(self, value: torch.Tensor) -> Traced:
-        traced: Traced = torch.Tensor._make_wrapper_subclass(  # type: ignore[assignment]
-            Traced, value.shape, value.stride(), value.storage_offset(), dtype=value.dtype, device=value.device
-        )
-        traced.tracer = self
-        traced.value = value
-        return traced
-
     def observe(self, frame: Any, event: str, native: Any) -> None:
         """Is a function for sys.setprofile."""
         if event != "c_call" or frame.f_globals is globals():  # this file sets the profile
@@ -103,7 +122,7 @@ class Tracer:
         if native is print or module_of(native) not in PURE_MODULES:
             self.refusal = self.refusal or f"calls {native.__qualname__}"
 
-    def record(self, op: Any, first: Any, values: list[Any], options: dict[str, Any], tracers: set[Tracer]) -> Any:
+    def record(self, op: Any, first: Any, values: list[Any], options: dict[str, Any], tracers: set[Any]) -> Any:
         """Computes an operator and adds its steps. first is its first argument as the module has passed it."""
         try:
             require(op.namespace == "aten" and tracers == {self})
@@ -117,7 +136,7 @@ class Tracer:
         if op.is_view or name == "_unsafe_view":
             views = result if isinstance(result, (list, tuple)) else [result]
             require(all(v.dtype == values[0].dtype and address(v) == address(values[0]) for v in views))
-            return [self.wrap(view) for view in views] if views is result else self.wrap(result)
+            return [wrap(view, self) for view in views] if views is result else wrap(result, self)
         out, *others = result if isinstance(result, tuple) else [result]
         in_place = name.endswith("_")
         require(out.dtype in TYPES and "out" not in options and (isinstance(first, Traced) or not in_place))
@@ -126,8 +145,8 @@ class Tracer:
         self.store(out, computed, in_place, first_new)
         if in_place:
             return first
-        # Further results, such as the means of a normalization, are for gradients. No other tracer may use them.
-        return (self.wrap(out), *map(Tracer().wrap, others)) if others else self.wrap(out)
+        # Further results, such as the means of a normalization, are for gradients. The graph lacks them.
+        return (wrap(out, self), *(wrap(other, None) for other in others)) if others else wrap(out, self)
 
     def store(self, out: torch.Tensor, computed: torch.Tensor, in_place: bool, first_new: int) -> None:
         """Gives an operator's result the values that its rule has computed, in the buffers from first_new on."""
@@ -149,8 +168,9 @@ class Tracer:
             self.graph.declare(values, name)
         method = header.get("method", "forward")
         model.methods.find(method)  # which may read the source
+        Tracer.active = self
         try:
-            inputs = model.place({name: self.wrap(values) for name, values in batch.items()})
+            inputs = model.place({name: wrap(values, self) for name, values in batch.items()})
             model.begin_batch(header, training=False)
             with torch.no_grad(), profiled(self.observe):
                 out = model.methods.call(method, inputs)
@@ -159,13 +179,19 @@ class Tracer:
                 self.graph.add_output(name, tensor.value if isinstance(tensor, Traced) else tensor)
         except Exception as error:
             self.refuse(reason_of(error, f"raises {type(error).__name__} when it is traced"))
+        finally:
+            Tracer.active = None
         if self.refusal:
             self.refuse(self.refusal)
         return self.graph
 
 
 def trace(model: Model, header: Header, batch: dict[str, torch.Tensor]) -> tuple[Header, Arrays]:
-    """Answers the request graph."""
+    """Answers the request graph. One without a batch only prepares for others."""
+    with contextlib.suppress(Exception):  # an old PyTorch must still serve
+        wrap(torch.empty(1), None).neg()  # PyTorch imports much for the first operator of a subclass
+    if not batch:
+        return {}, []
     # Other batches have other numbers of rows in the tables, and come later. Neither may change the graph.
     other = {name: x.repeat(2, 1) if name.startswith("table/") else x.clone() for name, x in batch.items()}
     try:
