@@ -17,11 +17,12 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-import dcn
 import numpy as np
 import pandas as pd
 import psutil
 import torch
+
+import dcn
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "python"))
 
