@@ -106,7 +106,8 @@ func TestGraphsEqualPyTorchOrAreRefused(t *testing.T) {
 		c := cases{p, rand.New(rand.NewPCG(1, 2))}
 		for method, reason := range map[string]string{
 			"branch":        "_local_scalar_dense",
-			"caught":        "aten.max",
+			"caught":        "_local_scalar_dense",
+			"best_position": "returns",
 			"listed":        "reads the values",
 			"selected":      "aten.index",
 			"clock":         "calls time",
@@ -128,7 +129,8 @@ func TestGraphsEqualPyTorchOrAreRefused(t *testing.T) {
 		if err := p.Compute(t.Context(), randomBatch(c.random, "remembering", 4, 5), new(modelprocess.Result)); err != nil {
 			t.Error(err)
 		}
-		for _, method := range []string{"", "attention", "pooling", "layouts", "in_place", "arithmetic", "by_rows"} {
+		for _, method := range []string{"", "attention", "sequences", "picking", "pooling", "layouts", "in_place",
+			"arithmetic", "by_rows"} {
 			t.Run(method, func(t *testing.T) { c.checkEqual(t, method) })
 		}
 		for _, method := range []string{"large_integers", "beyond_the_embedding", "not_finite"} {

@@ -22,6 +22,7 @@ class Cases(nn.Module):
         activations = [nn.ReLU(inplace=True), nn.GELU(), nn.SiLU(), nn.LeakyReLU(0.2), nn.PReLU(6), nn.Softplus()]
         activations += [nn.Tanh(), nn.Sigmoid(), nn.Dropout(), nn.LayerNorm(6), nn.BatchNorm1d(6), nn.LogSoftmax(1)]
         self.layers = nn.ModuleList(nn.Sequential(nn.Linear(6, 6), layer) for layer in activations)
+        self.heads = nn.MultiheadAttention(6, 2, batch_first=True)
         self.channels = nn.BatchNorm1d(4)
         for tensor in itertools.chain(self.layers.parameters(), self.channels.parameters(), self.buffers()):
             if tensor.is_floating_point():
@@ -38,6 +39,24 @@ class Cases(nn.Module):
         scores = (earlier @ x.unsqueeze(2)).squeeze(2) / math.sqrt(6)
         weights = scores.masked_fill(history == 0, -(2**32) + 1).softmax(1)
         return torch.einsum("bl,bld->bd", weights, earlier), self.channels(earlier), earlier.softmax(1)
+
+    def sequences(self, x, history):
+        earlier = self.items(history)
+        first = (history == 0) & (torch.arange(4) > 0)
+        attended, weights = self.heads(x.unsqueeze(1), earlier, earlier, key_padding_mask=first)
+        heads = earlier.view(-1, 4, 2, 3).transpose(1, 2)
+        masked = functional.scaled_dot_product_attention(heads, heads * 2, heads, (history > 0)[:, None, None])
+        causal = functional.scaled_dot_product_attention(heads, heads, heads + 1, is_causal=True, scale=0.3)
+        return attended, weights, masked, causal
+
+    def picking(self, x, history):
+        earlier = self.items(history)
+        rows, columns = torch.triu_indices(4, 4, 1)
+        pairs = torch.bmm(earlier, earlier.transpose(1, 2))[:, rows, columns]
+        return pairs, x.index_select(1, rows), x.t().flip(0), earlier.max(1).values, x.max()
+
+    def best_position(self, x):
+        return x.max(1).indices
 
     def pooling(self, history, n):
         known = (history > 0).unsqueeze(2)

@@ -155,6 +155,10 @@ def product(g: Graph, out: Tensor, a: Tensor, b: Tensor) -> Tensor:
     return g.multiply(a, b)
 
 
+def product_plus(g: Graph, out: Tensor, bias: Tensor, a: Tensor, b: Tensor) -> Tensor:
+    return g.apply("add", product(g, out, a, b), bias)
+
+
 def embedding_bag(
     g: Graph,
     out: Tensor,
@@ -178,6 +182,49 @@ def embedding_bag(
     if mode == 1:
         sums = g.apply("div", sums, g.apply("max", g.reduce("sum", counted, [1]), 1))
     return sums.view(out.shape)
+
+
+def rearranged(operator: Any) -> Rule:
+    """Is for an operator that picks elements at positions which do not depend on the request."""
+
+    def rule(g: Graph, out: Tensor, x: Tensor, *arguments: Any) -> Tensor:
+        flat = [item for a in arguments for item in (a if isinstance(a, list) else [a])]
+        require(not any(isinstance(item, Tensor) and address(item) in g.known for item in flat))
+        positions = operator(torch.arange(x.numel()).view(x.shape), *arguments)
+        column = g.apply("copy", g.dense(x).view(-1, 1))
+        return g.gather(column, positions).view(out.shape)
+
+    return rule
+
+
+def largest(g: Graph, out: Tensor, x: Tensor, dim: int | None = None, keep: bool = False) -> Tensor:
+    return g.reduce("amax", x, None if dim is None else [dim]).view(out.shape)
+
+
+def attention(
+    g: Graph,
+    out: Tensor,
+    query: Tensor,
+    key: Tensor,
+    value: Tensor,
+    dropout: float = 0,
+    is_causal: bool = False,
+    *,
+    attn_mask: Tensor | None = None,
+    scale: float | None = None,
+) -> Tensor:
+    """Gives zeros to a query whose keys are all masked, as PyTorch does."""
+    require(dropout == 0 and query.shape[:-2] == key.shape[:-2] == value.shape[:-2])
+    factor = query.shape[-1] ** -0.5 if scale is None else scale
+    scores = g.apply("mul", g.multiply(query, key.transpose(-1, -2)), factor)
+    if is_causal:
+        scores = g.apply("where", torch.ones(scores.shape[-2:]).tril(), scores, -math.inf)
+    if attn_mask is not None:
+        require(attn_mask.dtype == torch.float32)
+        scores = g.apply("add", scores, attn_mask)
+    highest = g.apply("max", g.reduce("amax", scores, [-1]), torch.finfo(torch.float32).min)
+    powers = g.apply("exp", g.apply("sub", scores, highest))
+    return g.apply("div", g.multiply(powers, value), g.apply("max", g.reduce("sum", powers, [-1]), 1))
 
 
 SAME_NAME = ("relu", "sigmoid", "tanh", "exp", "log", "log1p", "sqrt", "erf", "abs", "mul", "div", "where")
@@ -220,6 +267,11 @@ RULES: dict[str, Rule] = {
     "sum": total,
     "mean": lambda g, out, x, dims=None, keep=False: mean(g, x, dims).view(out.shape),
     "amax": lambda g, out, x, dims=None, keep=False: g.reduce("amax", x, dims).view(out.shape),
+    "max": largest,
+    "index": rearranged(torch.ops.aten.index.Tensor),
+    "index_select": rearranged(torch.index_select),
+    "flip": rearranged(torch.flip),
+    "_scaled_dot_product_flash_attention_for_cpu": attention,
     "linalg_vector_norm": vector_norm,
     "_softmax": softmax,
     "_log_softmax": log_softmax,
@@ -227,6 +279,7 @@ RULES: dict[str, Rule] = {
     "native_batch_norm": batch_norm,
     "mm": product,
     "bmm": product,
-    "addmm": lambda g, out, bias, a, b: g.apply("add", product(g, out, a, b), bias),
+    "addmm": product_plus,
+    "baddbmm": product_plus,
     "embedding": lambda g, out, weight, ids, *_for_gradients: g.gather(weight, ids),
 }

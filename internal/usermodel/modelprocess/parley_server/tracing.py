@@ -175,7 +175,8 @@ class Tracer:
             with torch.no_grad(), profiled(self.observe):
                 out = model.methods.call(method, inputs)
             for name, tensor in named_outputs("", out):
-                require(not isinstance(tensor, Traced) or tensor.tracer is self)
+                if isinstance(tensor, Traced) and tensor.tracer is not self:
+                    self.refuse(f"returns {name}, which no step computes")
                 self.graph.add_output(name, tensor.value if isinstance(tensor, Traced) else tensor)
         except Exception as error:
             self.refuse(reason_of(error, f"raises {type(error).__name__} when it is traced"))
