@@ -3,6 +3,7 @@ package predict
 import (
 	"context"
 	"errors"
+	"time"
 
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
@@ -73,8 +74,10 @@ func (s *Scorer) CheckExec() error {
 // before the first prediction. Calling it is optional. It does nothing for other models.
 func (s *Scorer) Start(ctx context.Context) error { return s.start(ctx, s.program.Start) }
 
-// StartServing is Start for a model whose rows will go to ScoreRequest.
-func (s *Scorer) StartServing(ctx context.Context) error { return s.start(ctx, s.program.StartServing) }
+// StartServing is Start for a model whose rows will go to ScoreRequest. See custom.Saved.StartServing.
+func (s *Scorer) StartServing(ctx context.Context, now func() time.Time) error {
+	return s.start(ctx, func(ctx context.Context) error { return s.program.StartServing(ctx, now) })
+}
 
 func (s *Scorer) start(ctx context.Context, start func(context.Context) error) error {
 	if err := s.CheckExec(); err != nil || s.program == nil {

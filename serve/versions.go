@@ -292,7 +292,7 @@ func warmUp(ctx context.Context, m *predict.Model) error {
 		return nil
 	}
 	if m.Output == predict.Named { // no row is known to be valid for it
-		return m.StartServing(ctx)
+		return m.StartServing(ctx, time.Now)
 	}
 	var scores predict.Scores
 	if err := m.Score(&scores, &batch.CSR{Labels: []float32{0}, Offsets: []uint32{0, 0}}, true); err != nil {

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"parley/internal/linalg/buffer"
-	"parley/internal/process/clock"
 	"parley/internal/process/panics"
 	"parley/internal/usermodel"
 	"parley/internal/usermodel/graph"
@@ -36,6 +35,7 @@ const (
 // graphs computes batches by a graph where there is one, and otherwise by the module. It is safe for concurrent use.
 type graphs struct {
 	tables []usermodel.Table
+	now    func() time.Time // nil if the model has no graphs
 	// module and trace call a process.
 	module func(context.Context, *modelprocess.Request) ([]modelprocess.Output, error)
 	trace  func(context.Context, *modelprocess.Request) (*modelprocess.Trace, error)
@@ -82,17 +82,17 @@ func (g *graphs) outputs(ctx context.Context, r *modelprocess.Request, absent []
 	if program == nil {
 		return g.module(ctx, r)
 	}
-	began := clock.Monotonic()
+	began := g.now()
 	outputs := program.Run(r)
 	if outputs != nil && !isChecked {
 		return outputs, nil
 	}
-	between := clock.Monotonic()
+	between := g.now()
 	want, err := g.module(ctx, r)
 	_, raises := errors.AsType[*modelprocess.ModelError](err)
 	if outputs != nil && (err == nil || raises) {
 		isAlike := err == nil && slices.EqualFunc(want, outputs, areAlikeOutputs)
-		g.noteCheck(s, r.Method, isAlike, between.Sub(began), clock.Monotonic().Sub(between))
+		g.noteCheck(s, r.Method, isAlike, between.Sub(began), g.now().Sub(between))
 	}
 	return want, err
 }

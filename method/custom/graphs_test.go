@@ -22,6 +22,7 @@ func graphLoad(t *testing.T, trace *modelprocess.Trace, f func(float32) float32)
 	synctest.Test(t, func(t *testing.T) {
 		g := newGraphs(nil)
 		g.trace = func(context.Context, *modelprocess.Request) (*modelprocess.Trace, error) { return trace, nil }
+		g.now = time.Now
 		g.stopped = func(string, string) { stops++ }
 		g.module = func(_ context.Context, r *modelprocess.Request) ([]modelprocess.Output, error) {
 			calls++

@@ -153,7 +153,8 @@ func (s *Saved) methodBatch(ctx context.Context) methodBatch {
 }
 
 // requestFor returns the request for the outputs of a methodBatch, and modelBatch.absent.
-func (s *Saved) requestFor(m *usermodel.Method, words []float32, starts []uint32) (*modelprocess.Request, []bool, error) {
+func (s *Saved) requestFor(m *usermodel.Method, words []float32,
+	starts []uint32) (*modelprocess.Request, []bool, error) {
 	var b modelBatch
 	b.set(s.module.Encoding, words, starts)
 	request := b.call(s.module.Encoding, m)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"runtime"
+	"time"
 
 	"parley/internal/job"
 	"parley/internal/rows/batch"
@@ -21,17 +22,15 @@ func (s *Saved) Serve(ctx context.Context, m *usermodel.Method, rows *batch.CSR)
 	return s.serveBatch(ctx, m, rows)
 }
 
-// StartServing is Start for a model that will Serve.
-func (s *Saved) StartServing(ctx context.Context) error {
-	return s.use(ctx, func(p *modelprocess.Process, _ *processState) error {
-		if !s.hasGraphs() {
-			return nil
-		}
-		return p.PrepareTraces(ctx)
-	})
+// StartServing is Start for a model that will Serve, and must return before that. It lets a PyTorch module on the CPU
+// have graphs, whose speed is measured with the clock now.
+func (s *Saved) StartServing(ctx context.Context, now func() time.Time) error {
+	if s.job.Model.Torch == "" || s.job.Model.Device == job.CUDA {
+		return s.Start(ctx)
+	}
+	s.graphs.now = now
+	return s.use(ctx, func(p *modelprocess.Process, _ *processState) error { return p.PrepareTraces(ctx) })
 }
-
-func (s *Saved) hasGraphs() bool { return s.job.Model.Torch != "" && s.job.Model.Device != job.CUDA }
 
 func (s *Saved) prepareServing() {
 	s.joiner = &joiner{module: s.module, most: runtime.GOMAXPROCS(0)}
@@ -60,7 +59,7 @@ func (s *Saved) note(text string) {
 }
 
 func (s *Saved) serveBatch(ctx context.Context, m *usermodel.Method, rows *batch.CSR) ([][]float32, error) {
-	if !s.hasGraphs() {
+	if s.graphs.now == nil {
 		return s.Call(ctx, m, rows)
 	}
 	compute := func(m *usermodel.Method, words []float32, starts []uint32) ([]modelprocess.Output, error) {

@@ -126,7 +126,8 @@ func TestGraphsEqualPyTorchOrAreRefused(t *testing.T) {
 			}
 		}
 		// The module has kept a tensor of a trace, which must not break it.
-		if err := p.Compute(t.Context(), randomBatch(c.random, "remembering", 4, 5), new(modelprocess.Result)); err != nil {
+		later := randomBatch(c.random, "remembering", 4, 5)
+		if err := p.Compute(t.Context(), later, new(modelprocess.Result)); err != nil {
 			t.Error(err)
 		}
 		for _, method := range []string{"", "attention", "sequences", "picking", "pooling", "layouts", "in_place",
