@@ -134,6 +134,14 @@ class Server:
     def processor_seconds(self) -> float:
         return sum(sum(p.cpu_times()[:2]) for p in (self.process, *self.process.children(recursive=True)))
 
+    def wait_until_idle(self) -> None:
+        """Waits until no process is starting, but for at most a minute."""
+        for _ in range(30):
+            before = self.processor_seconds()
+            time.sleep(2)
+            if self.processor_seconds() < before + 0.1:
+                return
+
     def post(self, bodies: list[str]) -> tuple[list[float], list[float]]:
         """Sends requests one after another. It returns the seconds of each, and all predictions."""
         seconds, predictions = [], []
@@ -173,14 +181,15 @@ def measure(name: str, server: Server, ranker: Ranker) -> list[float]:
     """Prints a line of figures, and returns the predictions."""
     rows = ranker.rows(16_000, 2)
     single = [json.dumps({"instances": [row]}) for row in rows]
-    warm_until = time.monotonic() + 15  # Parley starts further processes under load, and traces the module
-    while time.monotonic() < warm_until:
-        server.post_concurrently(single[:1000])
+    ranking = ranking_bodies(ranker, rows)
+    server.post_concurrently(single[:4000])  # Parley starts further processes under load, and traces the module
+    server.post(ranking[:60])
+    server.wait_until_idle()
     before = server.processor_seconds()
     predictions = server.post_concurrently(single)
     rate = len(single) / (server.processor_seconds() - before)
     alone, _ = server.post(single[:2000])
-    ranked, scores = server.post(ranking_bodies(ranker, rows))
+    ranked, scores = server.post(ranking)
     medians = [f"{1000 * statistics.median(seconds):.2f}" for seconds in (alone, ranked)]
     print(name, f"{rate:.0f}", *medians, sep="\t", flush=True)
     return predictions + scores
