@@ -3,6 +3,7 @@ package predict
 import (
 	"context"
 	"errors"
+	"time"
 
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
@@ -71,11 +72,18 @@ func (s *Scorer) CheckExec() error {
 
 // Start starts the first process of a model that contains code, so that a fault such as a missing interpreter shows
 // before the first prediction. Calling it is optional. It does nothing for other models.
-func (s *Scorer) Start(ctx context.Context) error {
+func (s *Scorer) Start(ctx context.Context) error { return s.start(ctx, s.program.Start) }
+
+// StartServing is Start for a model whose rows will go to ScoreRequest. See custom.Saved.StartServing.
+func (s *Scorer) StartServing(ctx context.Context, now func() time.Time) error {
+	return s.start(ctx, func(ctx context.Context) error { return s.program.StartServing(ctx, now) })
+}
+
+func (s *Scorer) start(ctx context.Context, start func(context.Context) error) error {
 	if err := s.CheckExec(); err != nil || s.program == nil {
 		return err
 	}
-	if err := s.program.Start(ctx); err != nil {
+	if err := start(ctx); err != nil {
 		return StartError{err}
 	}
 	return nil
@@ -113,17 +121,14 @@ func (s *Scorer) Close() {
 	}
 }
 
-// ScoreRequest is ScoreContext for a request to a server of a model whose Output is Named. Its rows may share a batch
-// with those of other requests, which can change the last digits.
+// ScoreRequest is ScoreContext for a request to a server of a model whose Output is Named. The last digits may differ:
+// see custom.Saved.Serve.
 func (s *Scorer) ScoreRequest(ctx context.Context, dst *Scores, rows *batch.CSR) (err error) {
 	s.reset(dst, rows)
-	if s.Method != nil { // only the rows of forward are joined
-		return s.scoreNamed(ctx, dst, rows)
-	}
 	if err := s.CheckExec(); err != nil {
 		return err
 	}
-	dst.Named, err = s.program.JoinedOutputs(ctx, rows)
+	dst.Named, err = s.program.Serve(ctx, s.Method, rows)
 	return err
 }
 
@@ -132,10 +137,6 @@ func (s *Scorer) scoreNamed(ctx context.Context, dst *Scores, rows *batch.CSR) (
 	if err := s.CheckExec(); err != nil {
 		return err
 	}
-	if s.Method != nil {
-		dst.Named, err = s.program.Call(ctx, s.Method, rows)
-		return err
-	}
-	dst.Named, err = s.program.Outputs(ctx, rows)
+	dst.Named, err = s.program.Call(ctx, s.Method, rows)
 	return err
 }
