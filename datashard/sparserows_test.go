@@ -49,7 +49,13 @@ func TestDenseAndSparseRowsOfArrow(t *testing.T) {
 	openWith := func(name string, rules compat.DataRules) *Scanner {
 		return openAs(t, Source{Path: job.Location(filepath.Join(dir, name)), Spec: fitting.Spec{Rules: rules, Target: fitting.ForCounts}}, Options{})
 	}
-	hash := func(name string, rules compat.DataRules) string { return manifestOf(t, openWith(name, rules)).SHA256 }
+	hash := func(name string, rules compat.DataRules) string {
+		scanned, err := openWith(name, rules).Scan(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return scanned.Manifest.SHA256
+	}
 	if hash("dense.arrow", 10) != hash("sparse.arrow", 10) || hash("dense.arrow", 10) == hash("other.arrow", 10) {
 		t.Error("the hash does not follow the rows")
 	}
@@ -67,7 +73,7 @@ func TestDenseAndSparseRowsOfArrow(t *testing.T) {
 }
 
 func TestBadDenseRowsOfArrow(t *testing.T) {
-	for values, want := range map[string]string{`[1, "NaN", 3]`: "x.arrow:2: the value NaN at index 2", `[1, null, 3]`: "x.arrow:2: a value is null"} {
+	for values, want := range map[string]string{`[1, "NaN", 3]`: "x.arrow: row 2: the value NaN at index 2", `[1, null, 3]`: "x.arrow: row 2: a value is null"} {
 		dir := write(t, "x.arrow", matrixStream(t, true, `[{"label": 0, "weight": 1, "values": [1, 2, 3]}, {"label": 0, "weight": 1, "values": `+values+`}]`))
 		d, err := Open(t.Context(), Source{Path: job.Location(filepath.Join(dir, "x.arrow"))}, Options{})
 		if err == nil {
