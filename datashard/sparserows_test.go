@@ -15,6 +15,7 @@ import (
 	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/job/compat"
+	"parley/internal/rows/batch"
 )
 
 // matrixStream returns an Arrow stream of rows with three columns, which are given as JSON.
@@ -63,11 +64,16 @@ func TestDenseAndSparseRowsOfArrow(t *testing.T) {
 	if hash("sparse.arrow", 9) != hash("lines.svm", 9) {
 		t.Error("the hash under the rules of 0.7.0 has changed")
 	}
-	rows := loadAll(t, openWith("dense.arrow", 10))
-	if diff := cmp.Diff(loadAll(t, openWith("sparse.arrow", 10)), rows); diff != "" {
+	rowsOf := func(name string) *batch.CSR {
+		d := openWith(name, 10)
+		manifestOf(t, d)
+		return all(t, d)
+	}
+	got := rowsOf("dense.arrow")
+	if diff := cmp.Diff(rowsOf("sparse.arrow"), got); diff != "" {
 		t.Errorf("(-sparse +dense):\n%s", diff)
 	}
-	if got := rows[0]; got.Weights[0] != 0.1 || got.Columns[1] != 2 || got.Values[1] != -2 {
+	if got.Weights[0] != 0.1 || got.Columns[1] != 2 || got.Values[1] != -2 {
 		t.Errorf("got %+v", got)
 	}
 }
