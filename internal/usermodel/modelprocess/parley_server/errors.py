@@ -6,7 +6,11 @@ import inspect
 import os
 import sys
 import traceback
+import weakref
 from typing import Any
+
+# The embeddings that model.tables names, with their names.
+TABLE_NAMES: weakref.WeakKeyDictionary[Any, str] = weakref.WeakKeyDictionary()
 
 
 class UsageError(Exception):
@@ -71,6 +75,12 @@ def is_full(error: BaseException) -> bool:
     return isinstance(error, RuntimeError) and "CUDA" in text and ("out of memory" in text or "ALLOC_FAILED" in text)
 
 
+def failed_table(error: BaseException) -> str:
+    """Returns the name of the table within whose lookup an exception was raised, or ""."""
+    layers = [frame.f_locals.get("self") for frame, _ in traceback.walk_tb(error.__traceback__)]
+    return next((name for table, name in TABLE_NAMES.items() if any(table is layer for layer in layers)), "")
+
+
 def hint_for(error: BaseException) -> str:
     """Returns advice for an exception that one of Parley's conventions has probably caused."""
     text = str(error)
@@ -97,6 +107,12 @@ def hint_for(error: BaseException) -> str:
     if "device-side assert" in text:
         return "an index or a label is probably out of range. With model.device=cpu the error has the right line."
     if "index out of range in self" in text or "the valid range of" in text or "idx < num_embeddings" in text:
+        if table := failed_table(error):
+            return (
+                f"the table {table} has only the rows of the batch, and its ids are renumbered to match. Look them up "
+                "as they arrive, and add no offsets: give each column an embedding of its own, as in an nn.ModuleDict. "
+                f"For integers that number the rows already, leave {table} out of model.tables."
+            )
         return (
             "an embedding that is not in model.tables gets the data's own ids, which must be below its size. "
             "Name it in model.tables to have Parley size it. Ids of a table may only be looked up as they arrive."

@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import inspect
 import math
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from types import FrameType
 from typing import Any
 
@@ -37,6 +37,8 @@ class Draw:
     scaling: str | None = ""
     # So many of the first elements have other values, as a padding row does.
     skipped: int = 0
+    # The fractions that stand in the code which has computed such numbers. One may be a factor, as in 0.1 / sqrt(rows).
+    factors: frozenset[float] = frozenset()
 
     def times(self, factor: float, is_literal: bool) -> Draw:
         bounds = self.bounds if self.bounds is None or factor >= 0 else (-self.bounds[1], -self.bounds[0])
@@ -102,19 +104,24 @@ class Recorder(TorchDispatchMode):  # type: ignore[misc]
         before = self.draws.pop(key, None)
         first = target.storage_offset()
         if draw and (first + target.numel()) * target.element_size() == storage.nbytes():
+            if draw.scaling is None:
+                draw = dataclasses.replace(draw, factors=draw.factors | {x for x in self.known_numbers() if x % 1})
             self.draws[key] = dataclasses.replace(draw, skipped=max(first, draw.skipped))
         elif before and first == 0 and target.is_contiguous():
             self.draws[key] = dataclasses.replace(before, skipped=max(before.skipped, target.numel()))
 
     def is_literal(self, *numbers: float) -> bool:
-        """Reports whether the numbers stand in the running code, as a default too, or in model.args."""
+        return {abs(number) for number in numbers} <= self.known_numbers()
+
+    def known_numbers(self) -> set[float]:
+        """Returns the magnitudes of the numbers that stand in the running code, as a default too, or in model.args."""
         known = set(self.literals)
         for frame in callers():
             function = getattr(type(frame.f_locals.get("self")), frame.f_code.co_name, None)
             function = function or frame.f_globals.get(frame.f_code.co_name)
             constants = [*frame.f_code.co_consts, *(getattr(function, "__defaults__", None) or ())]
             known.update(abs(value) for value in constants if isinstance(value, (int, float)))
-        return all(abs(number) in known for number in numbers)
+        return known
 
     def result_of(self, operation: str, given: dict[str, Any]) -> Draw | None:
         """Returns the distribution of what an operation has written. given has its arguments."""
@@ -126,7 +133,7 @@ class Recorder(TorchDispatchMode):  # type: ignore[misc]
             return self.random(name in ("normal", "randn"), given, calls)
         if name in ("zero", "zeros", "ones", "fill", "full"):
             value = number_of(given.get("value", given.get("fill_value", int(name == "ones"))))
-            return None if value is None else Draw(value)
+            return None if value is None else Draw(value, scaling="" if self.is_literal(value) else None)
         if name in ("clone", "copy", "_to_copy"):
             source = given.get("src", given["self"])
             is_whole = has_memory(source) and source.numel() == given["self"].numel()
@@ -182,19 +189,55 @@ def number_of(value: Any) -> float | None:
 FORMULAS = {SQRT_ROWS: (1, 2, 3, 6), SQRT_FANS: (1, 2, 6), ROWS: (1,)}
 
 
-def scalings_of(draw: Draw, rows: int, width: int) -> set[str]:
-    """Returns the ways in which the module can have computed the spread of a table from its declared size."""
-    if draw.scaling is not None or draw.spread == 0:
-        return {draw.scaling or ""}
-    size = draw.spread if draw.is_normal else math.sqrt(3) * draw.spread
+def is_among(value: float, numbers: Iterable[float]) -> bool:
+    return any(math.isclose(value, number, rel_tol=1e-6) for number in numbers)
 
-    def is_among(value: float, numbers: Any) -> bool:
-        return any(math.isclose(value, number, rel_tol=1e-6) for number in numbers)
 
-    found = {s for s, squares in FORMULAS.items() if is_among((size * divisor(s, rows, width)) ** 2, squares)}
-    is_round = is_among(size, [float(f"{size:.2g}")])
-    is_of_width = is_among(size**2 * width, FORMULAS[SQRT_ROWS]) or is_among(size * width, (0.5, 1))
-    return found | {""} if not found or is_round or is_of_width else found
+def is_round(value: float, digits: int = 2) -> bool:
+    return is_among(value, [float(f"{value:.{digits}g}")])
+
+
+def is_distinctive(count: int) -> bool:
+    """Reports whether a count has a large prime factor, so that it hardly occurs in a formula for another reason."""
+    for prime in (2, 3, 5, 7):
+        while count % prime == 0:
+            count //= prime
+    return count > 1
+
+
+def scalings_of(draw: Draw, rows: int, width: int) -> dict[str, float]:
+    """Returns the ways in which the module can have computed a table's values from its declared size.
+
+    Each has the divisor that the module has then used. Only the result of Python's arithmetic can be seen, so this
+    tries formulas on it. There is no way if none fits.
+    """
+    size = (draw.spread if draw.is_normal else math.sqrt(3) * draw.spread) or abs(draw.mean)
+    if draw.scaling is not None or size == 0:
+        return {draw.scaling or "": divisor(draw.scaling or "", rows, width)}
+    constant = {"": 1.0}
+    counts = [count for count in (rows - 1, rows) if count > 1]  # a module may add a row for padding
+
+    def fitting(counts: list[int], fits: Callable[[str, float], bool]) -> dict[str, float]:
+        divisors = [(scaling, divisor(scaling, count, width)) for scaling in FORMULAS for count in counts]
+        return {scaling: by for scaling, by in divisors if fits(scaling, size * by)}
+
+    def is_usual(scaling: str, factor: float) -> bool:
+        return is_among(factor**2, FORMULAS[scaling])
+
+    is_usual_of_width = is_usual(SQRT_ROWS, size * math.sqrt(width)) or is_among(size * width, (0.5, 1))
+    if usual := fitting([rows], is_usual):
+        return usual | constant if is_round(size) or is_usual_of_width else usual
+    if is_usual_of_width:
+        return constant
+    if is_round(size, 3) or any(is_among(size * by, draw.factors) for by in (math.sqrt(width), width)):
+        return constant | fitting(counts, lambda s, factor: is_among(factor, draw.factors) or is_usual(s, factor))
+    # A mere 2 or 16 may stand in a formula for many reasons, so it leaves the constant as a further way.
+    distinctive = [count for count in counts if is_distinctive(count)]
+    found = fitting(distinctive or counts, lambda s, factor: is_round(factor) or (s != ROWS and is_round(factor**2)))
+    is_of_width = is_round(size * width) or is_round(size * math.sqrt(width)) or is_round(size**2 * width)
+    if is_of_width or (found and not distinctive) or (not found and draw.spread == 0):
+        return found | constant
+    return found
 
 
 def describe(draw: Draw | None, rows: int, width: int) -> tuple[Header, str]:
@@ -211,9 +254,15 @@ def describe(draw: Draw | None, rows: int, width: int) -> tuple[Header, str]:
             f"its initial spread may or may not follow from its {rows} declared rows. Declare another number, such as "
             f"{13 if rows != 13 else 17}, which does not limit the ids"
         )
-    scaling = scalings.pop()
+    if not scalings or (draw.scaling is None and draw.mean != 0 and "" not in scalings):
+        return {}, (
+            "its initializer gets a computed number, and Parley cannot tell what that would be at the table's true "
+            "size. Write the number out, or pass it in model.args. A spread around 0 may also be a number over rows, "
+            "sqrt(rows) or sqrt(rows + width)"
+        )
+    scaling, by = scalings.popitem()
     # The last bits of a module's own arithmetic may depend on the machine.
-    spread = float(f"{draw.spread * divisor(scaling, rows, width):.7g}")
+    spread = float(f"{draw.spread * by:.7g}")
     fields = {"mean": float(f"{draw.mean:.7g}"), "spread": spread, "normal": draw.is_normal, "scaling": scaling}
     return fields | ({"bounds": [float(f"{bound:.7g}") for bound in draw.bounds]} if draw.bounds else {}), ""
 

@@ -9,7 +9,7 @@ import torch
 from torch.multiprocessing.reductions import StorageWeakRef
 
 from . import initializers
-from .errors import UsageError, listed
+from .errors import TABLE_NAMES, UsageError, listed
 from .protocol import Header
 from .tensors import shares_memory, slots_of
 
@@ -104,6 +104,7 @@ class Table:
         # The ids of the batch's lookups that lead to a gradient.
         self.looked_up: list[torch.Tensor] = []
         self.layer.register_forward_hook(self.note_lookup)
+        TABLE_NAMES[self.layer] = name
 
     def note_lookup(self, layer: object, arguments: tuple[torch.Tensor, ...], rows: torch.Tensor) -> None:
         if arguments and rows.requires_grad:

@@ -364,10 +364,42 @@ class Inspection(unittest.TestCase):
             ("no error", table(3, lambda w: w[0].zero_())),
             ("no error", table(10_000, lambda w: w.normal_(std=0.01))),
             ("Declare another number", table(400, lambda w: w.normal_(std=len(w) ** -0.5))),
+            ("Declare another number", table(2, lambda w: w.normal_(std=0.1 / len(w) ** 0.5))),
+            ("Declare another number", table(100, lambda w: w.normal_(std=0.3 / len(w) ** 0.5))),
+            ("Declare another number", table(101, lambda w: w.normal_(std=(len(w) - 1) ** -0.5))),
+            ("gets a computed number", table(13, lambda w: w.normal_(std=len(w) ** -0.25))),
+            ("gets a computed number", table(13, lambda w: w.uniform_(0, 1 / len(w)))),
+            ("gets a computed number", table(13, lambda w: w.fill_(1 / len(w)))),
         ]
         for number, (want, make) in enumerate(cases):
             with self.subTest(number):
                 self.assertIn(want, self.refusal(make, ("t",)))
+
+    def test_computed_spreads(self) -> None:
+        def described(rows: int, spread: Callable[[int, int], float]) -> tuple[str, float]:
+            def make() -> Base:
+                module = Base(t=nn.Embedding(rows, 32))
+                nn.init.normal_(module.t.weight, std=spread(rows, 32))
+                return module
+
+            table = start(make, tables=["t"]).describe()["tables"][0]
+            return table["scaling"], round(table["spread"], 4)
+
+        self.assertEqual(described(13, lambda rows, _: 0.1 / rows**0.5), ("sqrt_rows", 0.1))
+        self.assertEqual(described(944, lambda rows, _: 0.1 / (rows - 1) ** 0.5), ("sqrt_rows", 0.1))
+        self.assertEqual(described(13, lambda rows, _: 0.5 / rows), ("rows", 0.5))
+        self.assertEqual(described(13, lambda rows, width: (4 / (rows + width)) ** 0.5), ("sqrt_rows_and_width", 2))
+        self.assertEqual(described(13, lambda _, width: 0.1 / width**0.5), ("", 0.0177))
+        self.assertEqual(described(17, lambda _, width: (2 / (5 * width)) ** 0.5), ("", 0.1118))
+        self.assertEqual(described(2, lambda _, width: width**-0.5), ("", 0.1768))
+        self.assertEqual(described(2, lambda *_: float("0.02")), ("", 0.02))
+
+    def test_offsets_that_are_added_to_ids(self) -> None:
+        module = Base(t=nn.Embedding(100, 2))
+        vars(module)["forward"] = lambda x: module.t(x + 50)
+        model = start(lambda: module, tables=["t"])
+        model.tables["t"].load(torch.ones(2, 2))
+        self.assertIn("the table t has only the rows of", message_of(lambda: answer(model, x=torch.tensor([0, 1]))))
 
 
 class Steps(unittest.TestCase):
