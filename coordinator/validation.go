@@ -60,7 +60,7 @@ func (r *rangeSet) emitValidation(epoch int, set plan.Set, metrics map[string]fl
 	if stop := r.job.Run.Stop; stop != nil {
 		preferred = []string{"weighted_" + stop.Metric, stop.Metric}
 	}
-	for _, name := range slices.Concat(preferred, r.job.Model.RowLoss().Metrics, slices.Sorted(maps.Keys(metrics))) {
+	for _, name := range slices.Concat(preferred, r.job.Model.Metrics(), slices.Sorted(maps.Keys(metrics))) {
 		if value, ok := metrics[name]; ok {
 			r.validation = &Validation{set, name, value}
 			return

@@ -368,6 +368,7 @@ func TestModuleErrors(t *testing.T) {
 		{csvOfV("1"), specOfV(asTable, readAs(cell.AsNumber)), "data.read.v: v has the ids of a table"},
 		{csvOfV("1"), specOfV(readAs(cell.AsCategory)), "data.read.v: the model's argument v cannot be read as category"},
 		{csvOfV("1"), specOfV(named("vv")), `the model's argument vv: no column "vv"; did you mean v?`},
+		{csvOfV("1"), specOfV(named("x"), asList), "passes x on as a dictionary of columns, name it batch"},
 	} {
 		if got, _ := readV(t, c.file, c.spec, nil); !strings.Contains(got, c.want) {
 			t.Errorf("case %d: got %s, want %s", i, got, c.want)

@@ -253,7 +253,7 @@ func (c *checker) stop(j *Job) {
 	if j.Data.Test == nil && !j.HoldsOut() && !c.isBad("data.test") && !c.isBad("data.holdout") {
 		c.fault("run.stop", "early stopping needs validation data; add data.test or data.holdout")
 	}
-	metrics := j.Model.RowLoss().Metrics
+	metrics := j.Model.Metrics()
 	if metrics != nil && !slices.Contains(metrics, j.Run.Stop.Metric) {
 		advice := orList(metrics)
 		if j.Model.About().RunsCode && len(j.Model.Targets) == 0 {

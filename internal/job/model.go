@@ -90,14 +90,13 @@ func (m *Model) RowLoss() objective.Loss {
 	if m.ExpectedLabel {
 		loss.Metrics = slices.Concat(loss.Metrics, objective.Of("squared").Metrics)
 	}
-	if len(m.Targets) > 0 {
-		ofLoss := func(output string) []string { return m.Targets[output].Loss().Metrics }
-		loss.Metrics = slices.Concat(loss.Metrics, m.targetMetrics(ofLoss))
-	}
-	if m.Retrieval != nil {
-		loss.Metrics = slices.Concat(loss.Metrics, m.Retrieval.Metrics())
-	}
 	return loss
+}
+
+// Metrics returns the metrics that training measures: those of RowLoss, of model.targets and of model.retrieval.
+func (m *Model) Metrics() []string {
+	ofLoss := func(output string) []string { return m.Targets[output].Loss().Metrics }
+	return slices.Concat(m.RowLoss().Metrics, m.targetMetrics(ofLoss), m.Retrieval.Metrics())
 }
 
 // Adapts reports whether adagrad scales its steps by the frequency and magnitude of each feature.

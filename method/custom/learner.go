@@ -293,20 +293,28 @@ func (l *Learner) Evaluation(ctx context.Context, servers trainer.ServerClient,
 	}, nil
 }
 
+// pullTables returns the rows of each of Module.Tables that a batch uses, as the servers have them.
+func (l *Learner) pullTables(ctx context.Context, servers trainer.ServerClient, b *modelBatch) ([][]float32, error) {
+	rows, err := servers.Values(ctx, l.offsetsOf(b.tableRows))
+	if err != nil {
+		return nil, fmt.Errorf("read the model: %w", err)
+	}
+	if want := l.keys.tableValues(b); len(rows) != want {
+		return nil, param.Errorf(param.Invalid, "the servers returned %d of %d parameters", len(rows), want)
+	}
+	tables, _ := l.keys.splitTables(rows, b)
+	return tables, nil
+}
+
 // evaluate returns the loss of a prepared block, which is NaN if it has none, and its outputs if the job has targets.
 // It uses the dense tensors of set, and the tables that the servers have.
 func (l *Learner) evaluate(ctx context.Context, servers trainer.ServerClient, set *tensorSet,
 	b *batch.Block) (result modelprocess.Result, err error) {
 	ready := b.Ready.(*modelBatch)
-	rows, err := servers.Values(ctx, l.Offsets(b))
-	if err != nil {
-		return result, fmt.Errorf("read the model: %w", err)
-	}
-	if want := l.keys.tableValues(ready); len(rows) != want {
-		return result, param.Errorf(param.Invalid, "the servers returned %d of %d parameters", len(rows), want)
-	}
 	request := ready.request(l.module.Encoding, modelprocess.Loss, b.Seed)
-	request.Tables, _ = l.keys.splitTables(rows, ready)
+	if request.Tables, err = l.pullTables(ctx, servers, ready); err != nil {
+		return result, err
+	}
 	err = l.use(ctx, func(p *modelprocess.Process, has *processState) (err error) {
 		result, err = has.loss(ctx, p, set, l.keys, ready, request)
 		if err != nil || len(l.plan.Job.Model.Targets) == 0 {

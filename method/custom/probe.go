@@ -195,7 +195,7 @@ func (p *probeBatch) run(ctx context.Context, process *modelprocess.Process, fou
 	if err := p.checkNumbering(ctx, process, first, second); err != nil {
 		return err
 	}
-	if found.Probe.Outputs, err = p.rowOutputs(ctx, process, first.outputs); err != nil {
+	if found.Probe.Outputs, err = p.rowOutputs(ctx, process); err != nil {
 		return err
 	}
 	isSum, err := p.sumsItsLoss(ctx, process)
@@ -260,22 +260,14 @@ func (p *probeBatch) start(ctx context.Context, process *modelprocess.Process) (
 	return weights.Weights, nil
 }
 
-// rowOutputs returns those of the batch's outputs that have a part for each row. Others, such as a penalty or the
-// in-batch logits, are only for the loss. A batch with one more row tells them apart.
-func (p *probeBatch) rowOutputs(ctx context.Context, process *modelprocess.Process, outputs []modelprocess.Output) ([]usermodel.Output, error) {
-	var longer modelBatch
-	longer.set(p.module.Encoding, p.rows.Values, append(slices.Clone(p.batch.starts), 0))
-	others, err := p.outputs(ctx, process, &longer, p.initialRows(&longer))
+// rowOutputs returns the outputs that have a part for each row. Others, such as a penalty or the in-batch logits, are
+// only for the loss. The model must have computed the batch before.
+func (p *probeBatch) rowOutputs(ctx context.Context, process *modelprocess.Process) ([]usermodel.Output, error) {
+	forward := p.module.Forward()
+	err := findOutputs(p.methodBatch(ctx, process), forward, p.rows.Values, p.batch.starts)
 	if modelError, ok := errors.AsType[*modelprocess.ModelError](err); ok {
-		return nil, param.Errorf(param.Invalid, "the model must take batches of any size, but with %d rows: %w", longer.rows, modelError)
+		return nil, param.Errorf(param.Invalid, "the model must take batches of any size, but with %d rows: %w",
+			p.batch.rows+1, modelError)
 	}
-	if err != nil {
-		return nil, err
-	}
-	byRow := outputsByRow(outputs, others, p.batch.rows)
-	if byRow == nil {
-		return nil, param.Errorf(param.Invalid, "the model has no output with a value for each row, so it could not predict: "+
-			"let forward return one whose first dimension is the batch, such as {\"score\": score}")
-	}
-	return byRow, nil
+	return forward.Outputs, err
 }

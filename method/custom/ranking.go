@@ -4,7 +4,6 @@ package custom
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 
@@ -12,7 +11,6 @@ import (
 	"parley/internal/linalg/topk"
 	"parley/internal/numeric/metric"
 	"parley/internal/numeric/objective"
-	"parley/internal/param"
 	"parley/internal/rows/batch"
 	"parley/internal/usermodel"
 	"parley/internal/usermodel/modelprocess"
@@ -62,15 +60,12 @@ func (l *Learner) methodBatch(ctx context.Context, servers trainer.ServerClient,
 	return func(m *usermodel.Method, words []float32, starts []uint32) ([]modelprocess.Output, error) {
 		var b modelBatch
 		b.set(l.module.Encoding, words, starts)
-		rows, err := servers.Values(ctx, l.offsetsOf(b.tableRows))
+		tables, err := l.pullTables(ctx, servers, &b)
 		if err != nil {
-			return nil, fmt.Errorf("read the model: %w", err)
-		}
-		if want := l.keys.tableValues(&b); len(rows) != want {
-			return nil, param.Errorf(param.Invalid, "the servers returned %d of %d parameters", len(rows), want)
+			return nil, err
 		}
 		request := b.call(l.module.Encoding, m)
-		request.Tables, _ = l.keys.splitTables(rows, &b)
+		request.Tables = tables
 		var result modelprocess.Result
 		err = l.use(ctx, func(p *modelprocess.Process, has *processState) error {
 			return has.computeWith(ctx, p, set, request, &result)

@@ -30,7 +30,8 @@ type Target struct {
 	// Classes is 0 unless the labels are classes.
 	Classes int
 
-	width   int // the values of the output in a row
+	shape   []int64 // of the output in a row
+	width   int     // the number of its values
 	label   usermodel.Input
 	labelAt int // the position of the label's first word in a row
 	loss    *objective.Objective
@@ -72,6 +73,7 @@ func (t *Target) findOutput(outputs []usermodel.Output) error {
 		return t.errorf("the model has no such output for each row: use %s", strings.Join(names, " or "))
 	}
 	shape := outputs[t.Output].Shape
+	t.shape = shape
 	t.width = usermodel.Elements(shape)
 	switch t.loss.Labels {
 	case objective.Classes:
@@ -175,11 +177,12 @@ func observeTargets(into *metric.Summary, targets []*Target, b *batch.Block, out
 		if err != nil {
 			return err
 		}
-		at := slices.IndexFunc(outputs, func(o modelprocess.Output) bool { return o.Name == t.Name })
-		if at < 0 || len(outputs[at].Values) != max(2, len(labels))*t.width { // see modelBatch.set
-			return t.errorf("the model has not returned this output for each row of a batch: let it always do that")
+		values, want := make([]float32, len(labels)*t.width), &usermodel.Output{Name: t.Name, Shape: t.shape}
+		err = scatterOutput(values, buffer.Sequence[int](len(labels)), want, outputs, max(2, len(labels)))
+		if err != nil {
+			return err
 		}
-		t.Observe(into.Target(t.Name), labels, outputs[at].Values)
+		t.Observe(into.Target(t.Name), labels, values)
 	}
 	return nil
 }

@@ -15,10 +15,7 @@ import (
 // continueUserModel sets new ranges of a user's model to the parameters of model.init or model.start_from. Those that
 // the earlier model lacks start as they would without it.
 func (w *jobRanges) continueUserModel(m *parleyv1.Create, j *job.Job, seed *plan.Seed, ranges []*ps.Range) (err error) {
-	key, name, pinned := startFromKey, j.Model.StartFrom, j.StartingPoint.SHA256()
-	if j.Model.Init != "" {
-		key, name, pinned = "model.init", j.Model.Init, j.Model.InitSHA256
-	}
+	key, name, pinned := earlierModelOf(j)
 	defer func() { err = wrap(key, err) }()
 	dir, end, err := w.agent.model(w.ctx, name.Full(), j.Uploads.Inputs[key])
 	if err != nil {
@@ -48,6 +45,14 @@ func (w *jobRanges) continueUserModel(m *parleyv1.Create, j *job.Job, seed *plan
 		}
 	}
 	return nil
+}
+
+// earlierModelOf returns the key by which a job names its earlier model, with that model and its hash.
+func earlierModelOf(j *job.Job) (key string, name job.Location, sha256 string) {
+	if j.Model.Init != "" {
+		return "model.init", j.Model.Init, j.Model.InitSHA256
+	}
+	return startFromKey, j.Model.StartFrom, j.StartingPoint.SHA256()
 }
 
 // continueRange sets one range. dense has the values with which the module has made its dense tensors.

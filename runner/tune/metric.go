@@ -19,7 +19,7 @@ var defaultMetrics = []string{"loss", "rmse", "logloss", "hinge_loss", "poisson_
 // metricsOf returns the metrics of a job. If its labels decide the loss, these are all that it may have.
 func metricsOf(j *job.Job) []string {
 	if j.AutoLoss == "" && j.Model.OpenLoss == nil {
-		return j.Model.RowLoss().Metrics
+		return j.Model.Metrics()
 	}
 	return slices.Concat(kind.Of("linear").Loss("").Metrics, kind.Of("logistic").Loss("").Metrics)
 }

@@ -19,6 +19,9 @@ func (c *planCompiler) module() {
 	if arguments == nil {
 		arguments = c.presumedArguments()
 	}
+	if c.lacksOnlyInput(m.Arguments) {
+		return
+	}
 	c.checkModuleKeys(arguments)
 	for _, a := range arguments {
 		c.argument(a)
@@ -32,6 +35,23 @@ func (c *planCompiler) module() {
 	}
 	c.standardizedInputs()
 	c.inputReadings()
+}
+
+// lacksOnlyInput records a fault if the model predicts from a single argument that is no column. Its author has probably
+// meant it to get all columns, so the further faults that the job's columns are no arguments would mislead.
+func (c *planCompiler) lacksOnlyInput(arguments []usermodel.Argument) bool {
+	inputs := (&usermodel.Module{Arguments: arguments}).Forward().Arguments
+	if len(inputs) != 1 {
+		return false
+	}
+	name := inputs[0].Name
+	if inputs[0].Optional || c.Index.Has(name) || c.Index.Elements(name) != nil {
+		return false
+	}
+	c.Fault("the model's argument "+name, "no column %q; %s\nIf a PyTorch module passes %[1]s on as a dictionary of "+
+		"columns, name it batch. If it is a matrix of several columns, take these as arguments, and join them with "+
+		"torch.stack", name, feature.Suggest(name, c.Columns))
+	return true
 }
 
 // presumedArguments returns the columns that the job file says the model reads.
