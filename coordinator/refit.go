@@ -102,6 +102,7 @@ func (t *trainingWorkflow) endFirstFit(statistics []float64) {
 		},
 		Warnings: slices.Concat(t.data.unseenClasses(holdout), selfcheck.AboutHoldout(t.data.train.Warnings)),
 	}
+	first.Refitted.FromEarlier = j.Model.About().RunsCode && t.data.plan.Reuse().ServersReadEarlier()
 	// planner.chosen has the automatic settings of this fit.
 	first.keepChoices(j, t.planner.chosen)
 	first.Comparison = t.model.comparison

@@ -28,9 +28,9 @@ import (
 // baseline for drift. It is the last step of fitting, since it needs the final manifest.
 func (x *fitter) startSampling(train, test *plan.Manifest) {
 	x.begin(&featureFit{trainScan: train, testScan: test, concluding: true})
-	// Drift is measured on features. A Candidate is a trial of the client's choice among drafts, of which only the
+	// Drift is not measured on mere ids. A Candidate is a trial of the client's choice among drafts, of which only the
 	// predictions count.
-	if x.job.Model.About().HasFeatures() && !x.job.Candidate {
+	if !x.job.Model.About().IDsOnly && !x.job.Candidate {
 		// push adds a unit by its set, its number and its size. Sizes serve to deal out neighboring units together,
 		// which these do not need.
 		x.units.push(plan.SetBaseline, 0, 0)

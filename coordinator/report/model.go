@@ -89,17 +89,17 @@ func Model(j *job.Job, hooks kind.Hooks, machine *coordinator.Machine, version s
 // vocabulary of sparse rows. artifact.Save derives the vocabulary of a table from the transform. The files are valid
 // while train is reachable.
 func ModelFiles(k *kind.Kind, train *plan.Manifest) map[string][]byte {
-	// A kind has no features if its rows have only ids, as with als, or if it is a user's own model. Ids get no
-	// vocabulary file, which would be slow to build.
-	if !k.HasFeatures() {
-		return map[string][]byte{artifact.TransformFile: train.WholeTransform()}
-	}
 	files := map[string][]byte{}
 	if train.Baseline != nil {
 		files[artifact.BaselineFile] = train.Baseline
 	}
 	if train.Transform != nil {
 		files[artifact.TransformFile] = train.WholeTransform()
+	}
+	// A kind has no features if its rows have only ids, as with als, or if it is a user's own model. Ids get no
+	// vocabulary file, which would be slow to build.
+	if !k.HasFeatures() {
+		return files
 	}
 	if text := sparseVocabulary(train); text != nil {
 		files[artifact.VocabularyFile] = text

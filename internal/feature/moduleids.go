@@ -43,6 +43,11 @@ func (t *Transform) RowsIn(earlier *Transform, table string) []int32 {
 	return rows
 }
 
+// IDAt returns the id that has a row of a dictionary's tables. The row must be usermodel.FirstIDRow or a later one.
+func (t *Transform) IDAt(dictionary int, row uint32) []byte {
+	return t.def.Dictionaries[dictionary].Values.list().Key(int(row - usermodel.FirstIDRow))
+}
+
 // IDKeys are the ids of a column of a batch, spelled as those of Events. A missing id is empty.
 //
 // A column of single ids has a key for each row. If it is dictionary-encoded, it has one for each value instead, and

@@ -45,13 +45,15 @@ type InputValues struct {
 	Name, Type string // as in Input
 	Vector     string // see Transform.WholeVector
 	States     []ValueState
-	// Numbers has the values of a numeric input, the hours since Monday 0:00 of datetimes, or the bytes of texts.
+	// Numbers has the values of a numeric input, the hours since Monday 0:00 of datetimes, the bytes of texts, or the
+	// lengths of lists.
 	Numbers []float64
 	Seconds []int64 // of datetimes, since 1970 on their own clock
 	// Dictionary says that the model lists the categories. If it does not, all are unknown.
 	Dictionary bool
 
-	column, feature int // in the Applier; feature is -1 without a dictionary
+	column, feature int          // in the Applier; feature is -1 without a dictionary
+	ofModule        *InputColumn // of the ids or lists of a user's model; else nil
 	text            []byte
 	ends            []int
 }
@@ -72,11 +74,16 @@ func (v *InputValues) Reset() {
 func (a *Applier) NewInputValues() (all []InputValues) {
 	columns, features := table.NewIndex(a.binding.Names), a.t.def.DictionaryFeatures()
 	for _, in := range a.t.Inputs() {
-		if !in.MakesFeatures() {
+		column, isRead := columns[in.Name] // rows may lack an optional input of a user's model
+		if !in.MakesFeatures() || !isRead {
 			continue
 		}
 		v := InputValues{Name: in.Name, Type: in.Type, Vector: a.t.WholeVector(in.Name),
-			column: columns[in.Name], feature: -1, ends: []int{0}}
+			column: column, feature: -1, ends: []int{0}}
+		if a.words != nil && (in.Type == "category" || in.Type == "list") {
+			v.ofModule = a.words.columnNamed(in.Name)
+			v.Dictionary = in.Type == "category"
+		}
 		if i, ok := features[in.Name]; ok && in.Type == "category" {
 			v.feature, v.Dictionary = i, true
 		}
@@ -127,6 +134,8 @@ func (a *Applier) Observe(all []InputValues) {
 			}
 		case "text":
 			a.observeTexts(v)
+		case "list":
+			a.words.observeLists(v, &a.in)
 		default:
 			a.observeCategories(v)
 		}
@@ -162,6 +171,10 @@ func (a *Applier) observeTexts(v *InputValues) {
 }
 
 func (a *Applier) observeCategories(v *InputValues) {
+	if v.ofModule != nil {
+		a.words.observeIDs(v, &a.in)
+		return
+	}
 	c := a.in.Column(v.column)
 	var columns []uint32
 	var b *State

@@ -188,7 +188,7 @@ func (j *Job) CheckRequirements() error {
 // checkMeasure checks the name in a requirement. A stream has only the metrics of training, and a batch job has all
 // that parley evaluate --require takes.
 func (j *Job) checkMeasure(name string) error {
-	metrics := j.Model.RowLoss().Metrics
+	metrics := j.Model.Metrics()
 	if !j.IsStream() {
 		metrics = append(j.EvaluatedMetrics(), j.Model.Retrieval.Metrics()...)
 	}
@@ -205,7 +205,7 @@ func (j *Job) checkMeasure(name string) error {
 		return nil
 	case (name == require.Signal || name == require.LostFit) && j.MeasuresSignal():
 		return nil
-	case isDrift && !j.Model.About().Supervised():
+	case isDrift && !j.Model.About().MeasuresDrift():
 		return fmt.Errorf("drift is not measured for the model %s, so it has no %s; remove it", j.Model.Kind, printable(name))
 	case isDrift:
 		return nil // the columns are known only when the features have been fitted
@@ -222,7 +222,7 @@ func (j *Job) checkMeasure(name string) error {
 	}
 	if !j.IsStream() {
 		metrics = append(metrics, "rows", "bad_rows")
-		if j.Model.About().Supervised() {
+		if j.Model.About().MeasuresDrift() {
 			metrics = append(metrics, "psi")
 		}
 	}
@@ -244,11 +244,8 @@ func (j *Job) EvaluatedMetrics() []string {
 	switch {
 	case j.Model.About().Recommends:
 		more = []string{"popularity_ndcg_at_10", "popularity_recall_at_10", "popularity_coverage"}
-	case len(j.Model.Targets) > 0:
-		ofTarget := func(output string) []string { return ForTarget(j, output).EvaluatedMetrics() }
-		return append([]string{"loss"}, j.Model.targetMetrics(ofTarget)...)
-	case j.Model.Retrieval != nil:
-		return []string{"loss"}
+	case j.Model.About().RunsCode:
+		more = j.Model.targetMetrics(func(output string) []string { return ForTarget(j, output).EvaluatedMetrics() })
 	case len(loss.Metrics) == 0: // lsi has no metric to stop by, but is measured as nmf is
 		more = []string{"explained"}
 	case loss.Ranks:

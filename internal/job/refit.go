@@ -11,6 +11,8 @@ type Refitted struct {
 	// Epochs is the number of epochs or trees that validation has chosen, or 0 if it has not chosen any.
 	Epochs    int      `json:"epochs,omitempty"`
 	Threshold *float64 `json:"threshold,omitempty"` // the result of model.threshold
+	// FromEarlier says that a user's own model has started at the parameters of model.start_from.
+	FromEarlier bool `json:"from_earlier,omitempty"`
 	// Settings is nil unless the second fit keeps those of the first, as als does. Up to release 0.6.0 it never did.
 	Settings *KeptSettings `json:"settings,omitempty"`
 }

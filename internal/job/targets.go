@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"parley/internal/diagnostics/require"
 	"parley/internal/job/kind"
 	"parley/internal/numeric/metric"
 	"parley/internal/numeric/objective"
@@ -26,6 +27,28 @@ func ForTarget(j *Job, output string) *Job {
 	other := *j
 	other.Model = Model{Kind: j.Model.Targets[output].Kind}
 	return &other
+}
+
+// ComparesTargetsWith reports whether the requirements of run.publish compare a model with another one only by the
+// metrics of targets, of which both have one in common. Parley computes these itself, so they hold for any code.
+func (j *Job) ComparesTargetsWith(other *Job) bool {
+	comparesLoss := func(r require.Requirement) bool {
+		name, _, isDifference := require.CutDifference(r.Metric)
+		return isDifference && name == "loss"
+	}
+	if !j.Publishes() {
+		return false
+	}
+	all := j.Run.Publish.Requirements()
+	if !all.Compares() || slices.ContainsFunc(all, comparesLoss) {
+		return false
+	}
+	for _, t := range other.Model.Targets {
+		if slices.Contains(slices.Collect(maps.Values(j.Model.Targets)), t) {
+			return true
+		}
+	}
+	return false
 }
 
 // targetMetrics returns the names of the metrics that of gives for each target.

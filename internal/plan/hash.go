@@ -88,7 +88,7 @@ func (p *Plan) hashedSettings() []byte {
 		ranges = len(p.Ranges)
 	}
 	var refitted *job.Refitted // a second fit that takes nothing from the first is like any job without a holdout
-	if p.Job.ChosenEpochs() > 0 {
+	if p.Job.ChosenEpochs() > 0 || p.Job.Model.About().RunsCode && p.Job.StartingPoint != nil {
 		refitted = p.Job.Refitted
 	}
 	partitions := ""

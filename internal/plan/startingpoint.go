@@ -157,10 +157,17 @@ func (r Reuse) WhyNotParameters() string {
 	}
 	j := r.job
 	switch use := j.StartingPoint.Use(); {
+	case use == "" && j.Model.About().RunsCode:
+		return "the search for run.epochs must not see them: set run.epochs or run.stop to start from them"
 	case use == "":
 		return "this kind of model is always trained from its usual start"
 	case j.Data.Holdout > 0 && !r.holdsOutLaterRows():
 		return "the earlier model may have trained on the held-out rows"
+	case j.Model.About().RunsCode && j.Refitted != nil: // the epochs and the metrics hold only for the same start
+		if !j.Refitted.FromEarlier {
+			return "the first fit has not taken them either"
+		}
+		return ""
 	case j.Model.About().RunsCode && (j.Run.Stop == nil || j.Data.Holdout > 0 || j.Data.Test != nil):
 		return ""
 	case j.Run.Stop != nil:

@@ -38,7 +38,7 @@ func (Hooks) Shape(j *job.Job, train *plan.Manifest) (*job.Job, []choice.Decisio
 
 // Defaults chooses the rounds as for Parley's own networks.
 func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
-	return j, neural.GrowBatch(j, p)
+	return j, append(neural.GrowBatch(j, p), describeInit(j)...)
 }
 
 // Search implements choice.Searcher.

@@ -1,6 +1,7 @@
 package custom
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -9,15 +10,48 @@ import (
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/plan/choice"
 	"parley/internal/usermodel"
 )
 
 // StartsItself says that the ranges of a warm start get the earlier parameters with their plan.Seed, from a WarmStart.
 func (Hooks) StartsItself(*job.Job) bool { return true }
 
-// Offer implements warmstart.Offerer. A job takes only the parameters.
-func (Hooks) Offer(*warmstart.EarlierJob, *job.Job) warmstart.Offer {
-	return warmstart.Offer{Parameters: job.OnServers}
+// Offer implements warmstart.Offerer. A job that leaves run.epochs to a search takes the result of the earlier search,
+// and no parameters: its trials validate on rows that the earlier model has usually learned, and epochs that suit a
+// start from scratch would overfit a warm start. Any other job takes only the parameters.
+func (Hooks) Offer(earlier *warmstart.EarlierJob, j *job.Job) (o warmstart.Offer) {
+	if j.Search == nil {
+		o.Parameters = job.OnServers
+		return o
+	}
+	o.Searched.Epochs = warmstart.Chosen[int](earlier, "run.epochs")
+	was, is := &earlier.Model, &j.Model
+	o.Same("the model's code", was.CodeSHA256, is.CodeSHA256)
+	o.Same("the model's entry point", was.EntryPoint(), is.EntryPoint())
+	o.Same("model.lengths", was.Lengths, is.Lengths)
+	o.Same("model.l2", was.L2, is.L2)
+	o.Same("model.weight_decay", was.WeightDecay, is.WeightDecay)
+	o.Same("optimizer.kind", earlier.Optimizer.Kind, j.Optimizer.Kind)
+	hasChosen := func(key string) bool { return j.AutoRounds && warmstart.Chosen[int](earlier, key) > 0 }
+	if !hasChosen("run.batch") { // the rate and the schedule are chosen with it
+		o.Same("run.batch", earlier.Run.Batch, j.Run.Batch)
+		o.Same("optimizer", earlier.Optimizer, j.Optimizer)
+	}
+	if !hasChosen("run.workers") {
+		o.Same("run.workers", earlier.Run.Workers, j.Run.Workers)
+	}
+	return o
+}
+
+// describeInit tells the user that a job continues model.init, if it does.
+func describeInit(j *job.Job) []choice.Decision {
+	if j.Model.Init == "" {
+		return nil
+	}
+	why := fmt.Sprintf("the earlier model is %.12s; the rows of its tables are matched by id, and its other tensors by "+
+		"name", j.Model.InitSHA256)
+	return []choice.Decision{choice.Decide("model.init", "parameters", why)}
 }
 
 // WarmStart reads the parameters of an earlier model as the initial ones of a job: the rows of tables by their ids, and

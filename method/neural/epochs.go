@@ -19,6 +19,9 @@ func SearchEpochs(p *plan.Plan, scores []float64) choice.SearchStep {
 	if s.rows < leastSearched {
 		return choice.SearchStep{Job: s.with(first), Decisions: s.untried(first)}
 	}
+	if step, ok := s.reuse(p, nil); ok {
+		return step
+	}
 	best := s.bestEpochs(s.try(first))
 	if best.epochs == first.epochs {
 		best = s.fewerEpochs(best)

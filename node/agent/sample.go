@@ -40,6 +40,7 @@ func (w *jobData) sampleUnits(j *job.Job, m *parleyv1.Fit) error {
 			if found, err = w.user.probe(ctx, j, train, rows); err != nil { // the error is the model's, not the data's
 				return nil, nil, err
 			}
+			err = checkHoldout(ctx, rows, j, train, &found)
 		case j.Model.About().Tunes:
 			found, err = w.tune(ctx, rows, j, train, m.GetResults(), u.Number)
 		default:
@@ -50,6 +51,16 @@ func (w *jobData) sampleUnits(j *job.Job, m *parleyv1.Fit) error {
 		}
 		return result, nil, wrap("data.train", err)
 	})
+}
+
+// checkHoldout is the part of statistics that applies to a user's model.
+func checkHoldout(ctx context.Context, d *datashard.Loader, j *job.Job, train *plan.Manifest,
+	found *plan.SampleStatistics) error {
+	sample, err := d.SampleOf(ctx, &j.Data, nil, datashard.SampleRows)
+	if err == nil {
+		selfcheck.OfHoldout(j, train, d.Transform(), sample).AddTo(found)
+	}
+	return err
 }
 
 // tune runs a unit of a plan.TuningRound. inputs has that round once for each unit of the order.
@@ -146,9 +157,7 @@ func (w *jobData) statistics(d *datashard.Loader, j *job.Job, train *plan.Manife
 		return found, err
 	}
 	found.Statistics, found.Warnings = selfcheck.OfSample(sample, labels, d)
-	found.Warnings = append(found.Warnings, holdout.Warnings...)
-	found.Rows = holdout.Trained
-	found.Learned = holdout.Learned
+	holdout.AddTo(&found)
 	if train.Sparse && !j.Model.RawPenalty && !j.IsStream() {
 		found.Warnings = append(found.Warnings, datastats.WarnOfCounts(sample.Rows)...)
 	}

@@ -115,7 +115,7 @@ func (e *Evaluator) merge(dst, next *Accumulator, levels func(*Partition) int) e
 		}
 	}
 	dst.UnseenClasses += next.UnseenClasses
-	dst.RowHashes = append(dst.RowHashes, next.RowHashes[:min(len(next.RowHashes), mostRowHashes-len(dst.RowHashes))]...)
+	dst.RowHashes = mergeRowHashes(dst.RowHashes, next.RowHashes)
 	if err := e.checkSegments(dst); err != nil {
 		return err
 	}

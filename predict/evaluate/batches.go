@@ -14,6 +14,7 @@ import (
 	"math"
 	"slices"
 
+	"parley/internal/diagnostics/drift"
 	"parley/internal/linalg"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
@@ -40,6 +41,9 @@ type batchTask struct {
 	data      []*offline.Dataset // as each model reads it
 	batchRows int
 	windows   int
+	drift     *drift.Counter
+	matcher   *rowMatcher // for the other model; may be nil
+	warnings  []param.Warning
 }
 
 // batchSums is the result of some windows.
@@ -49,9 +53,11 @@ type batchSums struct {
 	// Difference has the differences between the two losses, batch by batch.
 	Difference metric.Summary
 	Notes      [2]offline.Notes
+	Drift      drift.Counts
+	RowHashes  []uint32 `json:",omitempty"` // as in Accumulator
 }
 
-func newBatchTask(model *predict.Scorer, data []*offline.Dataset, o Options) (*batchTask, error) {
+func newBatchTask(model *predict.Scorer, data []*offline.Dataset, o Options) (_ *batchTask, err error) {
 	if err := o.check(model); err != nil {
 		return nil, err
 	}
@@ -70,7 +76,11 @@ func newBatchTask(model *predict.Scorer, data []*offline.Dataset, o Options) (*b
 	}
 	rows := int64(max(min(windowRows, windowWords/words), windowBatches*t.batchRows, offline.BatchRows))
 	t.windows = int(max(1, (data[0].ReadRows()+rows-1)/rows))
-	return t, nil
+	if len(data) > 1 {
+		t.matcher = newRowMatcher(data[1])
+	}
+	t.drift, t.warnings, err = newDriftCounter(model)
+	return t, err
 }
 
 func (t *batchTask) units() int { return min(t.windows, maxBatchUnits) }
@@ -103,7 +113,7 @@ func (t *batchTask) Next(_ context.Context, state []byte, results [][]byte) (pas
 func (t *batchTask) Run(ctx context.Context, _ []byte, unit int) ([]byte, error) {
 	sums := new(batchSums)
 	for window := unit; window < t.windows; window += t.units() {
-		rows, err := t.readWindow(ctx, window, &sums.Notes)
+		rows, err := t.readWindow(ctx, window, sums)
 		if err == nil {
 			err = t.addWindow(ctx, sums, window, rows)
 		}
@@ -124,6 +134,10 @@ func (t *batchTask) merge(dst, next *batchSums) error {
 			return err
 		}
 	}
+	dst.RowHashes = mergeRowHashes(dst.RowHashes, next.RowHashes)
+	if err := t.drift.Merge(&dst.Drift, &next.Drift); err != nil {
+		return err
+	}
 	return dst.Difference.Merge(&next.Difference)
 }
 
@@ -141,7 +155,7 @@ func (t *batchTask) mergeNotes(model int, dst *offline.Notes, next offline.Notes
 // window has the rows of a window that are good for all models, as each of them reads them.
 type window [2]batch.CSR
 
-func (t *batchTask) readWindow(ctx context.Context, number int, notes *[2]offline.Notes) (*window, error) {
+func (t *batchTask) readWindow(ctx context.Context, number int, sums *batchSums) (*window, error) {
 	w := new(window)
 	var run [2]batch.CSR
 	total := t.data[0].Rows
@@ -154,13 +168,18 @@ func (t *batchTask) readWindow(ctx context.Context, number int, notes *[2]offlin
 				for _, row := range b.Bad {
 					bad[row.Row-first] = true
 				}
+				if i == 0 {
+					t.drift.Add(&sums.Drift, &b.Features, b.Inputs, bad[:b.Features.Rows()])
+				} else {
+					sums.RowHashes = mergeRowHashes(sums.RowHashes, t.matcher.appendHashes(nil, b))
+				}
 				run[i].Add(&b.Features, func(int) bool { return true })
 				return nil
 			})
 			if err != nil {
 				return nil, fmt.Errorf("%s%w", prefixOf[i], err)
 			}
-			if err := t.mergeNotes(i, &notes[i], next); err != nil {
+			if err := t.mergeNotes(i, &sums.Notes[i], next); err != nil {
 				return nil, err
 			}
 		}

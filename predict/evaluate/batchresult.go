@@ -9,7 +9,6 @@ import (
 	"gonum.org/v1/gonum/stat/distuv"
 
 	"parley/internal/artifact"
-	"parley/internal/diagnostics/drift"
 	"parley/internal/job"
 	"parley/internal/numeric/metric"
 	"parley/internal/numeric/objective"
@@ -49,7 +48,7 @@ func (t *batchTask) result(sums *batchSums) (*Result, error) {
 	own, notes, stored := &sums.Loss[0], sums.Notes[0], t.models[0].Stored
 	r := &Result{Kind: stored.Kind, ModelSHA256: stored.SHA256(), Rows: own.Rows, Batches: sums.Batches,
 		BadRows: t.data[0].Rows - notes.Omitted - own.Rows, Metrics: own.Metrics(),
-		Segments: []Segment{}, Drift: []drift.Report{}, Warnings: []param.Warning{}}
+		Segments: []Segment{}, Drift: t.drift.Reports(&sums.Drift), Warnings: append([]param.Warning{}, t.warnings...)}
 	var lines []string
 	for i, d := range t.data {
 		for _, line := range d.Warnings(sums.Notes[i]) {
@@ -83,7 +82,7 @@ func (t *batchTask) addComparison(r *Result, sums *batchSums) {
 	}
 	r.Against = &Comparison{ModelSHA256: other.Stored.SHA256(), Metrics: sums.Loss[1].Metrics(), Confidence: confidence,
 		Differences: map[string]Difference{"loss": d}, Unreadable: r.BadRows - sums.Notes[0].Bad}
-	if sharesFiles(t.data[1], &own.Job.Data) {
+	if sharesFiles(t.data[1], &own.Job.Data) || t.matcher.knows(sums.RowHashes) {
 		r.Warnings = append(r.Warnings, artifact.WarnOfTrainingRows(otherModel))
 	}
 	// Whether two programs compute the same loss cannot be decided. With other labels they hardly do, and a mere factor

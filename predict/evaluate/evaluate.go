@@ -161,7 +161,14 @@ func New(ctx context.Context, model *predict.Scorer, data []*offline.Dataset, o 
 	if o.Predictions != "" {
 		return e, e.prepareStored(ctx)
 	}
-	return e, e.readBaseline(model.Stored)
+	if model.Target != nil { // the batchTask of its model counts the drift
+		e.drift = drift.NewCounter(new(drift.Baseline), 0)
+		return e, nil
+	}
+	counter, warnings, err := newDriftCounter(model)
+	e.drift = counter
+	e.warnings = append(e.warnings, warnings...)
+	return e, err
 }
 
 func (e *Evaluator) prepareStored(ctx context.Context) (err error) {
@@ -239,25 +246,28 @@ func (e *Evaluator) warn(code, format string, values ...any) {
 // NoBaseline is the code of the warning that drift cannot be measured.
 const NoBaseline = "no_baseline"
 
-func (e *Evaluator) readBaseline(m *artifact.Model) error {
+// newDriftCounter returns the counter of a model's drift, with a warning if the model has no baseline.
+func newDriftCounter(model *predict.Scorer) (_ *drift.Counter, warnings []param.Warning, _ error) {
+	m := model.Stored
 	text, err := m.Read(artifact.BaselineFile)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	baseline, err := drift.Decode(text)
 	if err != nil {
-		return param.Errorf(param.Corrupt, "%s: %w", filepath.Join(m.Dir(), artifact.BaselineFile), err)
+		return nil, nil, param.Errorf(param.Corrupt, "%s: %w", filepath.Join(m.Dir(), artifact.BaselineFile), err)
 	}
-	switch {
-	case text != nil, e.models[0].Target != nil:
-	case !kind.Of(m.Kind).Supervised():
-		e.warn(NoBaseline, "drift is not measured: %s models store no statistics of their training data", kind.Of(m.Kind).Component)
-	default:
-		e.warn(NoBaseline, "drift is not measured: the model has no statistics of its training data, because an older version of Parley trained it or its sparse features are hashed")
+	if text == nil {
+		why := "the model has no statistics of its training data, because an older version of Parley trained it or " +
+			"its sparse features are hashed"
+		if about := kind.Of(m.Kind); !about.MeasuresDrift() {
+			why = about.Component + " models store no statistics of their training data"
+		}
+		warnings = append(warnings, param.Warningf(NoBaseline, "drift is not measured: %s", why))
 	}
-	e.drift = drift.NewCounter(baseline, m.Columns)
-	e.drift.ByCount = e.models[0].Job.Data.Weight.AreCounts()
-	return nil
+	counter := drift.NewCounter(baseline, m.Columns)
+	counter.ByCount = model.Job.Data.Weight.AreCounts()
+	return counter, warnings, nil
 }
 
 // checkData rejects data without labels, which the readers would take for 0, and warns of missing weights and exposures.

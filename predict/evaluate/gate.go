@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 	"strings"
 
 	"parley/datashard"
@@ -95,14 +96,25 @@ func (g Gate) addRetrieval(c *artifact.Comparison) {
 	}
 }
 
-// WhyIncomparable says why the current version is not measured, whatever the rows are, or returns "". The code of a custom
-// model computes its own loss, and after an edit a mere factor could let an untrained model win.
+// WhyIncomparable says why the current version is not measured, whatever the rows are, or returns "".
 func (g Gate) WhyIncomparable() string {
 	own, other := g.Candidate, g.Current
 	switch {
 	case other == nil:
+		return ""
 	case len(own.Job.ComparedMetrics()) == 0: // no requirement can ask for it
 		return fmt.Sprintf("two %s models cannot be compared", own.Stored.Kind)
+	case own.Job.ComparesTargetsWith(other.Job):
+		return ""
+	}
+	return g.whyOtherLoss()
+}
+
+// whyOtherLoss says why the losses of two custom models cannot be compared, or returns "". Each computes its own, and
+// after an edit a mere factor could let an untrained model win.
+func (g Gate) whyOtherLoss() string {
+	own, other := g.Candidate, g.Current
+	switch {
 	case own.Output != predict.Named || other.Output != predict.Named:
 	case own.Stored.Files[artifact.CodeFile] != other.Stored.Files[artifact.CodeFile]:
 		return "it has other code, whose loss may measure something else"
@@ -157,7 +169,13 @@ func (g Gate) evaluateHeldEvents(ctx context.Context, against *predict.Scorer) (
 
 func (g Gate) evaluateOn(ctx context.Context, against *predict.Scorer, held *holdout.Set) (*Result, error) {
 	o := Options{Against: against, MaxBadRows: math.MaxInt64} // the job has applied data.quality
-	return run(ctx, g.Candidate, offline.Input{}, o, func(m *artifact.Model, in offline.Input) (*offline.Dataset, error) {
+	open := func(m *artifact.Model, in offline.Input) (*offline.Dataset, error) {
 		return offline.Reread(ctx, m, in, cmp.Or(g.Test, g.Train), held)
-	})
+	}
+	r, err := run(ctx, g.Candidate, offline.Input{}, o, open)
+	if err == nil && against != nil && g.whyOtherLoss() != "" { // only the targets are compared
+		delete(r.Against.Differences, "loss")
+		r.Warnings = slices.DeleteFunc(r.Warnings, func(w param.Warning) bool { return w.Code == "unlike_metrics" })
+	}
+	return r, err
 }

@@ -248,7 +248,7 @@ func (g Gate) changeOfLabels(labels, earlier []float64) string {
 
 // commonInputs returns the inputs that changedInputs checks.
 func (g Gate) commonInputs() ([]feature.Input, error) {
-	if !g.Current.Job.Model.About().Supervised() && !g.Current.Job.Model.About().RunsCode {
+	if !g.Current.Job.Model.About().MeasuresDrift() {
 		return nil, nil
 	}
 	own, err := g.Candidate.Stored.UnindexedTransform()

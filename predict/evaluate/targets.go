@@ -124,6 +124,7 @@ func (t *targetsTask) join(results []*Result) *Result {
 		own := results[0]
 		r.Rows, r.BadRows = own.Rows, own.BadRows
 		r.Batches = own.Batches
+		r.Drift = own.Drift
 		r.Metrics, r.Intervals = own.Metrics, own.Intervals
 		if r.Against = own.Against; r.Against != nil {
 			r.Against.margins = map[string]float64{}

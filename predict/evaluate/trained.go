@@ -80,6 +80,11 @@ func newRowMatcher(d *offline.Dataset) *rowMatcher {
 // mostRowHashes bounds Accumulator.RowHashes. The sketch has a few hundred hashes, so that is plenty.
 const mostRowHashes = 1 << 14
 
+// mergeRowHashes appends as many hashes as mostRowHashes allows.
+func mergeRowHashes(dst, next []uint32) []uint32 {
+	return append(dst, next[:min(len(next), mostRowHashes-len(dst))]...)
+}
+
 // appendHashes appends the hashes of those good rows of a batch that the sketch could have. m may be nil.
 func (m *rowMatcher) appendHashes(hashes []uint32, b *offline.Batch) []uint32 {
 	if m == nil {

@@ -102,6 +102,21 @@ def test_a_single_target_stops_training_and_guards_publication():
     assert_contains(result["metrics"], {"auc": auc, "logit.auc": auc, "logloss": logloss})
 
 
+def test_edited_code_is_compared_by_its_targets():
+    write_rows("train.parquet", 1)
+    write_rows("test.parquet", 2)
+    write_job("Ranker", CLICK, publish={"require": "difference.auc>=-0.05, psi.x<0.1"})
+    train = ("train", "job.yaml", "model.torch=own.py:Ranker")
+    Path("own.py").write_text(MODULES.read_text())
+    command(*train)
+    Path("own.py").write_text(MODULES.read_text().replace('{"logit": logit,', '{"logit": logit - 1e3 * x,'))
+    assert "add --allow-exec" in command(*train, code=2).stderr
+    assert "difference.auc>=-0.05" in command(*train, "--allow-exec", code=4).stderr
+    measures = json.loads(Path("out/rejected/report.json").read_text())["publication"]["comparison"]["measures"]
+    assert measures["difference.auc"] < -0.3
+    assert "difference.loss" not in measures
+
+
 def test_labels_that_do_not_suit_the_kind_are_refused():
     table = write_rows("test.parquet", 1)
     table.assign(click=2 * table["click"] - 1).to_parquet("train.parquet")

@@ -1,6 +1,7 @@
 package process
 
 import (
+	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/testing/testmodel"
+	"parley/predict/evaluate"
 )
 
 // userRows returns the rows of a saved model's table of users by their ids, and the dense weights under "".
@@ -74,5 +76,86 @@ func TestCustomModelStartsWarm(t *testing.T) {
 	}
 	if rows := p.userRows("from"); !maps.EqualFunc(rows, want, slices.Equal) {
 		t.Errorf("model.start_from gives %v, want %v", rows, want)
+	}
+}
+
+// The new users of the second day shift the numbers of the others, by which rows must not be recognized.
+func TestCustomModelIsNotMeasuredOnLearnedRows(t *testing.T) {
+	p := newCustomPlace(t)
+	p.train("first", "run.epochs=1", "data.holdout=null")
+	old, next := p.read("data.jsonl"), strings.ReplaceAll(string(testmodel.Data(4000, 2)), `"u1`, `"new`)
+	p.write("next.jsonl", next)
+	p.write("grown.jsonl", old+next)
+	p.write("again.jsonl", old+`{"user":"a","item":1,"history":[],"x":[0.5,0.5,0.5],"click":1.0}`+"\n")
+	keys := []string{"run.epochs=1", "model.init=first"}
+
+	o := p.run(slices.Concat([]string{"train", "job.yaml", "data.train=again.jsonl"}, keys)...)
+	if o.code != exitUsage || !strings.Contains(o.stderr, "model.init was fitted to many of the held-out rows") {
+		t.Errorf("exit code %d:\n%s", o.code, o.stderr)
+	}
+	fresh := p.train("fresh", append(keys, "data.train=next.jsonl")...)
+	if hasWarning(fresh, "repeated_rows") || !strings.Contains(p.read("fresh/events.jsonl"), "matched by id") {
+		t.Errorf("warnings %v, events:\n%s", fresh.Warnings, p.read("fresh/events.jsonl"))
+	}
+	grown := p.train("grown", append(keys, "data.train=grown.jsonl", "run.publish={}")...)
+	if rows := grown.Publication.Comparison.Measures["rows"]; rows < 600 || rows > 900 || !hasWarning(grown, "repeated_rows") {
+		t.Errorf("%v rows are measured, want the 800 new ones; warnings: %v", rows, grown.Warnings)
+	}
+}
+
+func TestCustomModelSearchesWithoutEarlierParameters(t *testing.T) {
+	p := newCustomPlace(t)
+	keys := []string{"run.epochs=null", "run.batch=512", "data.holdout=null"}
+	first := p.train("first", keys...)
+	next := p.train("next", append(keys, "model.start_from=first")...)
+	if s := next.StartFrom; s.Parameters || s.Searched == nil || next.ModelSHA256 != first.ModelSHA256 {
+		t.Errorf("the job has taken %+v:\n%s", s, p.read("next/events.jsonl"))
+	}
+	if other := p.train("other", append(keys, "model.start_from=first", "optimizer.rate=0.1")...); other.StartFrom.Searched != nil {
+		t.Error("the epochs of another rate are taken")
+	}
+}
+
+// The published model must start where the measured one has.
+func TestBothFitsOfACustomModelStartAlike(t *testing.T) {
+	p := newCustomPlace(t)
+	dated := func(day string, seed uint64) string {
+		return strings.ReplaceAll(string(testmodel.Data(1000, seed)), "{", `{"at":"2026-03-`+day+`",`)
+	}
+	p.write("data.jsonl", dated("01", 1)+dated("02", 2))
+	byTime := []string{"data.split={time: at}", "data.holdout=0.3", "data.refit=true", "run.stop={}"}
+	p.train("first", byTime...)
+	p.write("data.jsonl", dated("02", 2)+dated("03", 3))
+	if r := p.train("later", append(byTime, "model.start_from=first")...); !r.StartFrom.Parameters {
+		t.Errorf("only the first fit has started warm:\n%s", p.read("later/events.jsonl"))
+	}
+	if r := p.train("random", "data.refit=true", "model.start_from=first"); r.StartFrom.Parameters {
+		t.Errorf("only the second fit has started warm:\n%s", p.read("random/events.jsonl"))
+	}
+}
+
+func TestCustomModelHasDrift(t *testing.T) {
+	p := newCustomPlace(t)
+	p.train("run", "run.epochs=1", "run.publish.require=psi<0.1")
+	rows := string(testmodel.Data(2000, 2))
+	for _, c := range []struct{ column, from, to string }{
+		{"", "", ""},
+		{"user", `"u1`, `"new`},
+		{"history", `"history":[`, `"other":[`},
+		{"x.0", `"x":[-`, `"x":[`},
+	} {
+		changed := strings.ReplaceAll(rows, c.from, c.to)
+		p.write("next.jsonl", strings.ReplaceAll(changed, `"other"`, `"history":[],"other"`))
+		var r evaluate.Result
+		o := p.run("evaluate", "run", "next.jsonl", "--allow-exec", "--json")
+		if err := json.Unmarshal([]byte(o.stdout), &r); err != nil || len(r.Drift) < 4 {
+			t.Fatalf("%v:\n%s%s", err, o.stdout, o.stderr)
+		}
+		for _, d := range r.Drift {
+			isChanged := d.Column == c.column || d.Column+".0" == c.column
+			if d.Shift() > 0.1 != isChanged || d.Column == "user" && *d.Unseen > 0 != isChanged {
+				t.Errorf("after a change of %q, the drift is %+v", c.column, d)
+			}
+		}
 	}
 }

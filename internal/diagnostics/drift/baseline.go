@@ -49,7 +49,7 @@ type Column struct {
 	Name string `json:"name"`
 	// Vector names the vector as which the column is reported, if any.
 	Vector string `json:"vector,omitempty"`
-	// Type is that of feature.Input. A time is binned by its hour of the week, and a text by its length.
+	// Type is that of feature.Input. A time is binned by its hour of the week, and a text or a list by its length.
 	Type string `json:"type"`
 	// Feature is the model's column, of sparse rows.
 	Feature *uint32 `json:"feature,omitempty"`

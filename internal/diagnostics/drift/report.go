@@ -149,6 +149,8 @@ func (c *Column) label(first, last int) string {
 		return c.periodLabel(first, last)
 	case c.Type == "text":
 		return c.interval(first) + " bytes"
+	case c.Type == "list":
+		return c.interval(first) + " elements"
 	}
 	return c.interval(first)
 }

@@ -30,26 +30,35 @@ type Holdout struct {
 	Warnings []param.Warning
 }
 
+// AddTo adds h to what else has been found in the sample.
+func (h Holdout) AddTo(found *plan.SampleStatistics) {
+	found.Warnings = append(found.Warnings, h.Warnings...)
+	found.Rows = h.Trained
+	found.Learned = h.Learned
+}
+
 // OfHoldout checks whether a job's validation is too kind, because of rows that give each other's label away, or that
 // model.init was fitted to. t may be nil.
 func OfHoldout(j *job.Job, train *plan.Manifest, t *feature.Transform, sample *scaling.Sample) (h Holdout) {
-	if !j.Model.About().Supervised() || j.IsStream() || j.Candidate || sample.Expanded {
+	about := j.Model.About()
+	if !about.Supervised() && !about.RunsCode || j.IsStream() || j.Candidate || sample.Expanded {
 		return h
 	}
-	if j.Data.Holdout > 0 && j.Data.Split == nil {
+	if about.Supervised() && j.Data.Holdout > 0 && j.Data.Split == nil {
 		h.Warnings = relatedRows(j, sample, t.Layout().Spans(), train.Sparse,
 			min(1, float64(sample.Rows.Rows())/float64(train.Rows)))
 	}
-	names := columnNames(t, sample.Columns)
-	trained := rowHashes(sample.Rows, names)
+	hashesOf := RowHasher(t, sample.Columns)
+	trained := hashesOf(sample.Rows)
 	h.Trained = related.NewSketch(trained)
 	earlier, _ := feature.UnpackEarlier(j.Data.Earlier) // the fit has checked it
 	if earlier == nil {
 		return h
 	}
 	// A linear model with many rows for each weight hardly fits its own rows better than others.
-	memorizes := !j.Model.About().IsConvex() || 20*sample.Columns > train.Rows
-	if held := rowHashes(&sample.HeldOut, names); memorizes && earlier.Rows.Knows(held) {
+	memorizes := !about.IsConvex() || 20*sample.Columns > train.Rows
+	held := hashesOf(&sample.HeldOut)
+	if memorizes && earlier.Rows.Knows(held) {
 		h.Learned = findLearned(earlier.Rows, placed(trained, sample.Rows, sample.Positions),
 			placed(held, &sample.HeldOut, sample.HeldOutPositions))
 		if h.Learned == nil {

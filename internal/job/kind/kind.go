@@ -195,6 +195,9 @@ func (k *Kind) Supervised() bool { return len(k.Losses) > 0 }
 // HasFeatures reports whether the columns of the kind's rows are features, which have names and a baseline for drift.
 func (k *Kind) HasFeatures() bool { return !k.IDsOnly && !k.RunsCode }
 
+// MeasuresDrift reports whether the evaluation of a model compares its inputs with those of its training rows.
+func (k *Kind) MeasuresDrift() bool { return k.Supervised() || k.RunsCode }
+
 // HasTopics reports whether the components of the model are topics, which have terms.
 func (k *Kind) HasTopics() bool { return k.Component == "topic" }
 
