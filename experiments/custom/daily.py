@@ -24,6 +24,7 @@ from likes import Likes
 
 HERE = Path(__file__).resolve().parent
 DAYS, DAY_ROWS, EPOCHS, BATCH, RATE = 10, 5000, 2, 250, 0.01
+NODES = 3
 REJECTED = 4  # the exit code
 JOB = {
     "name": "likes",
@@ -110,6 +111,31 @@ def aucs_of_parley(parley: str, days: list[Any]) -> list[float]:
     return aucs
 
 
+def hashes_of_versions(output: str) -> list[str]:
+    versions = sorted(Path(output, "versions").glob("*/report.json"), key=lambda path: int(path.parent.name))
+    return [json.loads(path.read_text())["model_sha256"] for path in versions]
+
+
+def check_hashes_on_nodes(parley: str, days: list[Any]) -> None:
+    """Repeats all days on three nodes, which must publish the models of one process."""
+    with contextlib.ExitStack() as stack:
+        addresses: list[str] = []
+        for number in range(NODES):
+            command = [parley, "agent", "--bind", "127.0.0.1:0", "--allow-exec", "--log", "error"]
+            command += ["--roles", "ps,trainer", "--join", addresses[0]] if number else ["--all-nodes"]
+            node = stack.enter_context(subprocess.Popen(command, stdout=subprocess.PIPE))
+            stack.callback(node.terminate)
+            assert node.stdout
+            addresses.append(json.loads(node.stdout.readline())["bind"])
+        for number, today in enumerate(days[:-1]):
+            start = ["model.init=spread"] if number else []
+            train(parley, today, "output=spread", "--cluster", addresses[0], *start)
+        print(json.loads(Path(f"spread/versions/{DAYS}/report.json").read_text())["nodes"])
+    assert len(hashes_of_versions("likes")) == DAYS
+    assert hashes_of_versions("spread") == hashes_of_versions("likes")
+    print(f"All {DAYS} versions have the same hashes on {NODES} nodes.")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("binary", type=Path, help="the program parley")
@@ -119,6 +145,7 @@ def main() -> None:
     os.environ["PARLEY_PYTHON"] = sys.executable
     with tempfile.TemporaryDirectory() as work, contextlib.chdir(work):
         aucs = pd.DataFrame({"Parley": aucs_of_parley(parley, days), "PyTorch": aucs_of_pytorch(days)})
+        check_hashes_on_nodes(parley, days)
     print(aucs.round(4), aucs.mean().round(4), sep="\n")
 
 

@@ -189,6 +189,7 @@ def follow(o: Options, client: Machine, agents: list[Machine]) -> float:
 class Outcome:
     code: int
     seconds: float
+    processor: float  # the seconds of all machines
     link_bytes: list[int]  # for each trainer, the larger of what it has sent and received
     report: dict[str, Any]  # empty if the job has failed
 
@@ -215,7 +216,7 @@ def train(o: Options, keep: Path | None = None) -> Outcome:
             print(report.get("utilization", {}).get("summary", "The nodes were not measured."))
             if keep:
                 shutil.copytree(path.parent, keep)
-        return Outcome(code, seconds, [m.link_bytes() for m in agents[1:]], report)
+        return Outcome(code, seconds, processor, [m.link_bytes() for m in agents[1:]], report)
 
 
 def numbers(text: str) -> list[float]:
