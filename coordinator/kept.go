@@ -3,9 +3,9 @@ package coordinator
 // This file tracks the copy of the best epoch that early stopping has the servers keep. It is a checkpoint in their
 // memory, which is ordered and restored like one on disk, and whose Dir is empty.
 //
-// The copy only saves time, so nothing waits for it, and it is neither replicated nor moved with a range. A server
-// refuses or drops it when memory is short. The job then rolls back to an earlier checkpoint, or to the start, and
-// trains up to the best epoch again, which gives the same parameters.
+// The copy only saves time, so nothing waits for it, and it is not moved with a range. A server copies its replicas
+// too, and refuses or drops the copy when memory is short. Without it the job rolls back to an earlier checkpoint, or to
+// the start, and trains up to the best epoch again, which gives the same parameters.
 
 import (
 	"slices"
@@ -19,6 +19,8 @@ type keptCopy struct {
 	version param.Version
 	// servers has, for each range, the node that holds its copy. The range itself may have moved since.
 	servers []param.NodeID
+	// replicas has, for each range, the replica that its node has probably copied too. It is nil without any.
+	replicas []ReplicaState
 }
 
 // InMemory reports whether the checkpoint is the copy that the servers keep in memory.
@@ -27,7 +29,7 @@ func (c Checkpoint) InMemory() bool { return c.Dir == "" }
 // keep has the servers copy their ranges, which rest at version v, in place of the earlier copy. A server executes its
 // orders in sequence, so the copy precedes the fences that begin the next epoch.
 func (b *checkpointer) keep(v param.Version) {
-	b.kept = keptCopy{version: v, servers: slices.Clone(b.ranges.servers)}
+	b.kept = keptCopy{version: v, servers: slices.Clone(b.ranges.servers), replicas: b.ranges.replicaStates()}
 	order := SnapshotOrder{Checkpoint: Checkpoint{Version: v}}
 	for _, node := range b.ranges.nodes() {
 		b.send(node, Order{Snapshot: &order, Ranges: b.ranges.of(node)})
@@ -41,12 +43,21 @@ func (b *checkpointer) keptFailed(v param.Version) {
 	}
 }
 
-// hasKept reports whether the ranges can be restored to a round from the copy.
-func (p *jobParts) hasKept(round param.Round) bool {
+// keptOn returns, for each range, the server that can restore it to a round from the copy, or nil if one has none.
+func (p *jobParts) keptOn(round param.Round) []param.NodeID {
 	kept := p.checkpoints.kept
-	if kept.servers == nil || kept.version != param.Version(round) {
-		return false
+	if kept.version != param.Version(round) {
+		return nil
 	}
-	pool := p.placement.serverPool()
-	return !slices.ContainsFunc(kept.servers, func(node param.NodeID) bool { return !slices.Contains(pool, node) })
+	pool, on := p.placement.serverPool(), slices.Clone(kept.servers)
+	for id, node := range on {
+		// Only the servers with ranges of their own have had the order to copy.
+		if !slices.Contains(pool, node) && kept.replicas != nil && slices.Contains(kept.servers, kept.replicas[id].Node) {
+			on[id] = kept.replicas[id].Node
+		}
+		if !slices.Contains(pool, on[id]) {
+			return nil
+		}
+	}
+	return on
 }

@@ -14,7 +14,6 @@ package coordinator
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"parley/internal/param"
@@ -43,8 +42,8 @@ func (m *Machine) prepareServers() {
 			return m.checkpoints.offReason != "" || x.storage != storageUnknown || x.hadState
 		}
 		// Training ends at the round of the kept copy once early stopping returns to its best epoch.
-		if kept := m.checkpoints.kept; m.hasKept(m.flow.progress().target) {
-			m.ranges.create(slices.Clone(kept.servers), &Checkpoint{Version: kept.version}, mayHaveRanges)
+		if on := m.keptOn(m.flow.progress().target); on != nil {
+			m.ranges.create(on, &Checkpoint{Version: m.checkpoints.kept.version}, mayHaveRanges)
 			return
 		}
 		// placeOn leaves each range on its former server as far as balance allows.

@@ -265,7 +265,7 @@ func (b *timeBudget) limitStopping(wanted bool) (returns bool) {
 
 // roundsToRepeat returns how many rounds are trained again after a rollback that is to end at the given round.
 func (b *timeBudget) roundsToRepeat(round param.Round) param.Round {
-	if b.hasKept(round) {
+	if b.keptOn(round) != nil {
 		return 0
 	}
 	repeated := round

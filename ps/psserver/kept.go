@@ -1,6 +1,10 @@
 package psserver
 
 import (
+	"cmp"
+	"maps"
+	"slices"
+
 	"parley/internal/param"
 	"parley/ps"
 )
@@ -17,7 +21,8 @@ type keptRanges struct {
 }
 
 // Keep copies some ranges of a job, in place of its earlier copy. They must rest at the version. The error is Full if
-// the server has no memory to spare. After an error the job has no copy.
+// the server has no memory to spare. After an error the job has no copy. If there is memory for that too, the copy has
+// the job's replicas on this server, so that it outlasts the loss of another server.
 func (s *Server) Keep(job param.JobID, ids []param.RangeID, version param.Version) error {
 	s.mu.Lock()
 	old := s.mu.kept[job]
@@ -27,22 +32,24 @@ func (s *Server) Keep(job param.JobID, ids []param.RangeID, version param.Versio
 	if err != nil {
 		return err
 	}
-	kept := keptRanges{version: version, snapshots: map[param.RangeID]*ps.Snapshot{}}
-	for id, h := range ranges {
-		kept.bytes += h.bytes.Load()
-		kept.snapshots[id] = old.snapshots[id]
-	}
 	// Ranges that have not grown reuse the memory of the earlier copy.
-	if kept.bytes > old.bytes && s.memory != nil && !s.memory.Spares(kept.bytes) {
+	fits := func(bytes int64) bool { return bytes <= old.bytes || s.memory == nil || s.memory.Spares(bytes) }
+	all := s.replicasOf(job)
+	maps.Copy(all, ranges)
+	if !fits(bytesOf(all)) {
+		all = ranges
+	}
+	kept := keptRanges{version: version, snapshots: map[param.RangeID]*ps.Snapshot{}, bytes: bytesOf(all)}
+	if !fits(kept.bytes) {
 		return param.Errorf(param.Full, "no memory to spare for a copy of the parameters")
 	}
-	for id, h := range ranges {
-		if kept.snapshots[id] == nil {
-			kept.snapshots[id] = new(ps.Snapshot)
-		}
-		snapshot := kept.snapshots[id]
+	for id, h := range all {
+		snapshot := cmp.Or(old.snapshots[id], new(ps.Snapshot))
 		h.locked(func() { h.mu.core.SnapshotInto(snapshot) })
-		if snapshot.Version != version {
+		switch {
+		case snapshot.Version == version:
+			kept.snapshots[id] = snapshot
+		case ranges[id] != nil: // a replica may lag, if it is new or has been given up
 			return param.Errorf(param.Stale, "range %d is at version %d, not %d", id, snapshot.Version, version)
 		}
 	}
@@ -52,6 +59,26 @@ func (s *Server) Keep(job param.JobID, ids []param.RangeID, version param.Versio
 		s.mu.kept[job] = kept
 	}
 	return nil
+}
+
+// replicasOf returns the replicas that this server has of the ranges of a job, by the ids of these ranges.
+func (s *Server) replicasOf(job param.JobID) map[param.RangeID]*hostedRange {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	replicas := map[param.RangeID]*hostedRange{}
+	for _, id := range slices.Sorted(maps.Keys(s.mu.jobs[job])) {
+		if id.IsCopy() {
+			replicas[id.Original()] = s.mu.jobs[job][id]
+		}
+	}
+	return replicas
+}
+
+func bytesOf(ranges map[param.RangeID]*hostedRange) (bytes int64) {
+	for _, h := range ranges {
+		bytes += h.bytes.Load()
+	}
+	return bytes
 }
 
 // Kept returns the copy of a range at a version, or nil. It must not be changed, and is valid until the next Keep.

@@ -21,6 +21,28 @@ func TestCustomModelSearchesItsEpochs(t *testing.T) {
 	}
 }
 
+// The replicas have a copy of the best epoch too, so the loss of a server costs no training.
+func TestBestEpochOutlastsAServer(t *testing.T) {
+	longTest(t)
+	p, c := newCustomPlace(t, "-sleep=4ms"), new(testCluster)
+	keys := []string{"run.epochs=30", "run.stop={patience: 6, min_delta: 1}", "run.checkpoint=off", "run.ranges=4"}
+	want := p.train("alone", "run.epochs=1").ModelSHA256
+	for _, roles := range []string{"coordinator,trainer", "ps", "ps"} {
+		p.addNode(c, roles)
+	}
+	job := p.start(append([]string{"train", "job.yaml", "--cluster", c.address(), "run.replicas=2"}, keys...)...)
+	c.awaitRounds(t, 150)
+	c.nodes[2].kill(t)
+	if o := waitFor(t, job, patience); o.code != 0 {
+		t.Fatalf("exit code %d:\n%s", o.code, o.stderr)
+	}
+	r, events := p.report("run"), p.read("run/events.jsonl")
+	restored := fmt.Sprintf(`the ranges are restored to round %d"`, r.Rounds)
+	if r.ModelSHA256 != want || !strings.Contains(events, "failover") || !strings.Contains(events, restored) {
+		t.Errorf("model %s, want %s:\n%s", r.ModelSHA256, want, events)
+	}
+}
+
 // Early stopping restores its best epoch from the servers' copy, and so needs neither checkpoints nor more training.
 func TestCustomModelKeepsItsBestEpoch(t *testing.T) {
 	p := newCustomPlace(t)

@@ -1,19 +1,26 @@
 package sim
 
 import (
+	"maps"
 	"math"
+	"slices"
 
 	"parley/coordinator"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 )
 
-// keep copies the ranges of an order for early stopping, unless it finds no room.
+// keep copies the ranges of an order and the server's replicas for early stopping, unless it finds no room.
 func (s *serverNode) keep(c coordinator.Checkpoint, ranges []param.RangeID) {
 	clear(s.kept)
 	if s.world.Mishap(s.world.config.Full, "copies of the best epoch that found no room") {
 		s.tell(coordinator.SnapshotResponse{Checkpoint: c, Err: param.Errorf(param.Full, "no memory to spare")})
 		return
+	}
+	for _, id := range slices.Sorted(maps.Keys(s.copies)) {
+		if r := s.copies[id]; r.Version() == c.Version {
+			s.kept[id.Original()] = r.Snapshot()
+		}
 	}
 	for _, id := range ranges {
 		if s.ranges[id] == nil || s.ranges[id].Version() != c.Version {
