@@ -94,7 +94,7 @@ func (s *submission) checkCurrentCode(ctx context.Context) error {
 		return err
 	}
 	archive := m.Files[artifact.CodeFile]
-	if archive != j.Model.CodeSHA256 && !j.ComparesTargetsWith(stored) { // nor is the loss of other files
+	if archive != j.Model.CodeSHA256 && !j.ComparesWithoutLoss(stored) { // nor is the loss of other files
 		return nil
 	}
 	if j.Model.RunsSameCode(&stored.Model.CustomOptions, archive) {

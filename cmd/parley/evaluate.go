@@ -29,6 +29,7 @@ type evaluateFlags struct {
 	rows      predictRows
 	task      taskFlags
 	against   string
+	corpus    string
 	threshold float64
 	require   []string
 	json      bool
@@ -46,7 +47,7 @@ lift and calibration tables, and the drift of each input column from the trainin
 are those of report.json, plus pr_auc, mean_prediction and mean_label. Topic models need no labels.
 An als model is measured on later events, by ranking metrics beside those of popularity.
 A custom model is measured by its own loss, on random batches of its run.batch rows. That runs its
-code, and so needs --allow-exec.
+code, and so needs --allow-exec. With model.retrieval, --corpus adds recall_at_10 and ndcg_at_10.
 If PATH is -, rows are read from standard input. docs/guides/evaluation.md explains the results.
 
 --predictions measures the predictions that PATH has in a column, such as those that parley serve
@@ -88,6 +89,9 @@ read; 3 cluster unreachable; 4 a requirement is not met.`,
 		if f.Predictions != "" && f.task.cluster != "" {
 			return exit.Usagef("--predictions runs no model, so a cluster has no work to share: omit --cluster")
 		}
+		if c.Flags().Changed("corpus") && (f.corpus == "" || f.corpus == "-" || f.task.cluster != "") {
+			return exit.Usagef("--corpus needs the path of a table of items, and does not work with --cluster")
+		}
 		if c.Flags().Changed("threshold") {
 			f.Threshold = &f.threshold
 		}
@@ -108,6 +112,7 @@ func (f *evaluateFlags) register(c *cobra.Command) {
 	flags.StringVar(&f.Predictions, "predictions", "", "measure the stored predictions in this `COLUMN` instead of running "+
 		"the model; for class probabilities, a name in which * stands for each label")
 	flags.StringVar(&f.against, "against", "", "compare with this model on the same rows, with confidence intervals")
+	flags.StringVar(&f.corpus, "corpus", "", "model.retrieval: rank the item of each row among the distinct items at this `PATH`")
 	flags.Float64Var(&f.threshold, "threshold", 0, "predict the positive class above this probability, or margin for hinge (default: the model's)")
 	flags.BoolVar(&f.Importance, "importance", false, "measure the permutation importance of each input column")
 	flags.StringArrayVar(&f.require, "require", nil, "exit with code 4 unless this holds, such as 'auc>=0.8' (comma-separated, or repeated)")
@@ -183,6 +188,12 @@ func (f *evaluateFlags) evaluate(c *cobra.Command, path string) (result *evaluat
 	}
 	err = withInput(c, &f.rows.Path, &f.rows.store, func() error {
 		return f.rows.read(func(r offline.Reader, in offline.Input) (err error) {
+			if f.corpus != "" {
+				f.Corpus = func(m *artifact.Model, items offline.Input) (*offline.Dataset, error) {
+					items.Path = job.Location(f.corpus)
+					return r.Open(c.Context(), m, items)
+				}
+			}
 			result, err = evaluate.Run(c.Context(), r, model, in, f.Options)
 			return err
 		})

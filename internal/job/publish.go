@@ -190,7 +190,7 @@ func (j *Job) CheckRequirements() error {
 func (j *Job) checkMeasure(name string) error {
 	metrics := j.Model.Metrics()
 	if !j.IsStream() {
-		metrics = append(j.EvaluatedMetrics(), j.Model.Retrieval.Metrics()...)
+		metrics = j.gatedMetrics()
 	}
 	metric, bound, isDifference := require.CutDifference(name)
 	_, isDrift := require.CutDrift(name)
@@ -271,12 +271,30 @@ func (j *Job) EvaluatedMetrics() []string {
 	return all
 }
 
-// ComparedMetrics returns those of EvaluatedMetrics for which a comparison of two models gives a difference.
+// gatedMetrics returns the metrics that the gate of a batch job has.
+func (j *Job) gatedMetrics() []string {
+	return append(j.EvaluatedMetrics(), j.Model.Retrieval.Metrics()...)
+}
+
+// requiredDifferences returns the metrics whose differences run.publish.require names.
+func (j *Job) requiredDifferences() (metrics []string) {
+	if !j.Publishes() {
+		return nil
+	}
+	for _, r := range j.Run.Publish.Requirements() {
+		if name, _, isDifference := require.CutDifference(r.Metric); isDifference {
+			metrics = append(metrics, name)
+		}
+	}
+	return metrics
+}
+
+// ComparedMetrics returns the metrics for which a comparison of two models gives a difference.
 func (j *Job) ComparedMetrics() []string {
 	if len(j.Model.RowLoss().Metrics) == 0 {
 		return nil
 	}
-	return slices.DeleteFunc(j.EvaluatedMetrics(), func(name string) bool {
+	return slices.DeleteFunc(j.gatedMetrics(), func(name string) bool {
 		_, name = metric.CutTarget(name)
 		return slices.Contains(require.NotCompared, name) || strings.HasPrefix(name, "popularity_")
 	})

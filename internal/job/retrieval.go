@@ -1,5 +1,7 @@
 package job
 
+import "slices"
+
 // Retrieval names the two methods of a PyTorch module whose vectors rank items by their inner product.
 type Retrieval struct {
 	Query string `json:"query" jsonschema:"required,minLength=1" jsonschema_description:"Method that returns the vector of a query, such as a user. Its arguments name columns."`
@@ -14,13 +16,19 @@ func (r *Retrieval) Methods() []string {
 	return []string{r.Query, r.Item}
 }
 
-// Metrics returns the metrics that retrieval gives a model, or nil if r is nil. Only the job that trains the model
-// measures them, since they need the items of its training rows.
+// Metrics returns the metrics that retrieval gives a model, or nil if r is nil. They need the items of the training
+// rows, or a corpus.
 func (r *Retrieval) Metrics() []string {
 	if r == nil {
 		return nil
 	}
 	return []string{"recall_at_10", "ndcg_at_10"}
+}
+
+// ComparesRetrieval reports whether run.publish requires something of the difference in a metric of model.retrieval.
+func (j *Job) ComparesRetrieval() bool {
+	isOfRetrieval := func(name string) bool { return slices.Contains(j.Model.Retrieval.Metrics(), name) }
+	return slices.ContainsFunc(j.requiredDifferences(), isOfRetrieval)
 }
 
 func (o *CustomOptions) checkRetrieval(c *checker) {

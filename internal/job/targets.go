@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"parley/internal/diagnostics/require"
 	"parley/internal/job/kind"
 	"parley/internal/numeric/metric"
 	"parley/internal/numeric/objective"
@@ -29,18 +28,11 @@ func ForTarget(j *Job, output string) *Job {
 	return &other
 }
 
-// ComparesTargetsWith reports whether the requirements of run.publish compare a model with another one only by the
-// metrics of targets, of which both have one in common. Parley computes these itself, so they hold for any code.
-func (j *Job) ComparesTargetsWith(other *Job) bool {
-	comparesLoss := func(r require.Requirement) bool {
-		name, _, isDifference := require.CutDifference(r.Metric)
-		return isDifference && name == "loss"
-	}
-	if !j.Publishes() {
-		return false
-	}
-	all := j.Run.Publish.Requirements()
-	if !all.Compares() || slices.ContainsFunc(all, comparesLoss) {
+// ComparesWithoutLoss reports whether run.publish compares a model with another one only by metrics that Parley computes
+// from their outputs, and which thus hold for any code: those of a common target, or of retrieval.
+func (j *Job) ComparesWithoutLoss(other *Job) bool {
+	compared := j.requiredDifferences()
+	if compared == nil || slices.Contains(compared, "loss") {
 		return false
 	}
 	for _, t := range other.Model.Targets {
@@ -48,7 +40,7 @@ func (j *Job) ComparesTargetsWith(other *Job) bool {
 			return true
 		}
 	}
-	return false
+	return j.ComparesRetrieval() && other.Model.Retrieval != nil
 }
 
 // targetMetrics returns the names of the metrics that of gives for each target.

@@ -11,7 +11,7 @@ import (
 	"parley/trainer"
 )
 
-// catalog has the distinct items of the training rows, in the order of their first rows. An item is the words that a
+// catalog has the distinct items of some rows, in the order of their first rows. An item is the words that a
 // row has for the arguments of the item method.
 type catalog struct {
 	words   []float32         // item by item
@@ -30,25 +30,29 @@ type catalogCache struct {
 	catalog *catalog
 }
 
-func (c *catalogCache) get(of methodWords, training trainer.RowScanner) (*catalog, error) {
+func (c *catalogCache) get(of methodWords, training trainer.RowScanner) (_ *catalog, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.catalog != nil {
-		return c.catalog, nil
+	if c.catalog == nil {
+		c.catalog, err = newCatalog(of, training)
 	}
+	return c.catalog, err
+}
+
+func newCatalog(of methodWords, rows trainer.RowScanner) (*catalog, error) {
 	all := &catalog{numbers: map[string]uint32{}}
 	var item []float32
-	err := training(func(row []float32) {
+	err := rows(func(row []float32) {
 		item = of.gather(item[:0], row)
 		if _, ok := all.find(item); !ok {
 			all.numbers[string(buffer.View[byte](item))] = uint32(len(all.numbers))
 			all.words = append(all.words, item...)
 		}
 	})
-	if err == nil {
-		c.catalog = all
+	if err != nil {
+		return nil, err
 	}
-	return c.catalog, err
+	return all, nil
 }
 
 // methodWords says which words of a row a method reads.

@@ -278,15 +278,18 @@ func (l *Learner) Evaluation(ctx context.Context, servers trainer.ServerClient,
 		}
 	}
 	l.runner.trained.Store(true)
-	ranker := l.newRanker(ctx, servers, set, targets, training)
+	items := func(of methodWords) (*catalog, error) { return l.catalog.get(of, training) }
+	ranker := newRanker(l.plan.Job, targets, l.methodBatch(ctx, servers, set), items)
 	return func(ctx context.Context, of plan.Set, b *batch.Block, into *metric.Summary) error {
 		result, err := l.evaluate(ctx, servers, set, b)
+		var ranks []int
 		if err == nil && ranker != nil && of != plan.SetTrain {
-			err = ranker.observe(into, b)
+			ranks, err = ranker.Ranks(b.Offsets, b.Values)
 		}
 		if err != nil {
 			return err
 		}
+		into.AddRanks(ranks)
 		into.AddBatch(b.Rows(), result.Loss)
 		into.AddReported(b.Rows(), result.Reported)
 		return observeTargets(into, targets, b, result.Outputs)

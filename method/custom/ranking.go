@@ -1,25 +1,26 @@
 package custom
 
-// This file measures model.retrieval: it ranks the item of each held-out row among the items of the training rows.
+// This file measures model.retrieval: it ranks the item of each held-out row among the items of the training rows,
+// or for a saved model among those of a corpus.
 
 import (
 	"context"
 	"slices"
 	"sync"
 
+	"parley/internal/job"
 	"parley/internal/linalg"
 	"parley/internal/linalg/topk"
 	"parley/internal/numeric/metric"
 	"parley/internal/numeric/objective"
-	"parley/internal/rows/batch"
 	"parley/internal/usermodel"
 	"parley/internal/usermodel/modelprocess"
 	"parley/trainer"
 )
 
-// ranker measures one state of a model. Every trainer has all items, and computes them in the same batches, so the
+// Ranker measures one state of a model. Every trainer has all items, and computes them in the same batches, so the
 // sums of an evaluation unit have the same bits on any of them. It is safe for concurrent use.
-type ranker struct {
+type Ranker struct {
 	compute     methodBatch
 	batchRows   int
 	dim         int
@@ -36,23 +37,29 @@ type indexedCatalog struct {
 	index *topk.Index
 }
 
-// newRanker returns nil for a model without model.retrieval. set has the dense tensors.
-func (l *Learner) newRanker(ctx context.Context, servers trainer.ServerClient, set *tensorSet, targets []*Target,
-	training trainer.RowScanner) *ranker {
-	methods, e := l.module.Retrieval, l.module.Encoding
+// newRanker returns nil for a model without model.retrieval. items returns the catalog, given the item method's words.
+func newRanker(j *job.Job, targets []*Target, compute methodBatch, items func(methodWords) (*catalog, error)) *Ranker {
+	methods, e := j.Model.Module.Retrieval, j.Model.Module.Encoding
 	if methods == nil {
 		return nil
 	}
-	r := &ranker{compute: l.methodBatch(ctx, servers, set), batchRows: l.plan.Job.Run.Batch, dim: methods.Dim(),
+	r := &Ranker{compute: compute, batchRows: j.Run.Batch, dim: methods.Dim(),
 		query: wordsOf(e, &methods.Query), item: wordsOf(e, &methods.Item), targets: targets}
 	r.items = sync.OnceValues(func() (*indexedCatalog, error) {
-		all, err := l.catalog.get(r.item, training)
+		all, err := items(r.item)
 		if err != nil {
 			return nil, err
 		}
 		return r.indexOf(all)
 	})
 	return r
+}
+
+// Ranker returns a Ranker for the distinct items among some rows, which need only the words of the item method. The
+// model must have model.retrieval. The Ranker computes with ctx, and reads the rows when it first needs them.
+func (s *Saved) Ranker(ctx context.Context, targets []*Target, corpus trainer.RowScanner) *Ranker {
+	items := func(of methodWords) (*catalog, error) { return newCatalog(of, corpus) }
+	return newRanker(s.job, targets, s.methodBatch(ctx), items)
 }
 
 // methodBatch computes methods with the dense tensors of set, and the tables that the servers have.
@@ -75,7 +82,7 @@ func (l *Learner) methodBatch(ctx context.Context, servers trainer.ServerClient,
 }
 
 // vectors returns the vectors of a method, given its words of some rows.
-func (r *ranker) vectors(of methodWords, gathered []float32) ([]float32, error) {
+func (r *Ranker) vectors(of methodWords, gathered []float32) ([]float32, error) {
 	values, err := callRows(r.compute, of.method, of.rows(gathered), r.batchRows)
 	if err != nil {
 		return nil, err
@@ -84,7 +91,7 @@ func (r *ranker) vectors(of methodWords, gathered []float32) ([]float32, error) 
 }
 
 // indexOf computes the vectors of all items. It leaves out those that are not finite, as a server would.
-func (r *ranker) indexOf(all *catalog) (*indexedCatalog, error) {
+func (r *Ranker) indexOf(all *catalog) (*indexedCatalog, error) {
 	const blockItems = 4096 // bounds the whole rows that are made at once
 	var parts []topk.Part
 	for words := range slices.Chunk(all.words, blockItems*len(r.item.positions)) {
@@ -107,23 +114,24 @@ func (r *ranker) indexOf(all *catalog) (*indexedCatalog, error) {
 	return &indexedCatalog{all, topk.NewIndex(parts)}, nil
 }
 
-// observe adds the rank of each row's item to a summary.
-func (r *ranker) observe(into *metric.Summary, b *batch.Block) error {
-	queries, items, err := r.countedRows(b)
+// Ranks returns, for each of some good rows that count, how many items come before its own, up to metric.Cutoff.
+// The words of row i are words[offsets[i]:offsets[i+1]].
+func (r *Ranker) Ranks(offsets []uint32, words []float32) (ranks []int, err error) {
+	queries, items, err := r.countedRows(offsets, words)
 	if err != nil || queries == nil {
-		return err
+		return nil, err
 	}
 	all, err := r.items()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	queryVectors, err := r.vectors(r.query, queries)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	itemVectors, err := r.vectors(r.item, items)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	var searches []topk.Query
 	for vector := range slices.Chunk(queryVectors, r.dim) {
@@ -131,9 +139,9 @@ func (r *ranker) observe(into *metric.Summary, b *batch.Block) error {
 	}
 	n := len(r.item.positions)
 	for i, best := range all.index.Top(searches, metric.Cutoff) {
-		into.AddRank(all.rank(best, searches[i].Vector, items[i*n:][:n], itemVectors[i*r.dim:][:r.dim]))
+		ranks = append(ranks, all.rank(best, searches[i].Vector, items[i*n:][:n], itemVectors[i*r.dim:][:r.dim]))
 	}
-	return nil
+	return ranks, nil
 }
 
 // rank returns how many of a query's best items come before an item. One that training has not seen is ranked by its
@@ -149,27 +157,30 @@ func (c *catalog) rank(best []topk.Scored, query, item, vector []float32) int {
 			return rank
 		}
 	}
+	if isKnown { // it is not among the best
+		return metric.Cutoff
+	}
 	return len(best)
 }
 
 // countedRows returns the words of both methods for the rows that are ranked. If the model has logistic targets, these
 // are the rows in which one of their labels is 1.
-func (r *ranker) countedRows(b *batch.Block) (queries, items []float32, err error) {
+func (r *Ranker) countedRows(offsets []uint32, words []float32) (queries, items []float32, err error) {
 	var labels [][]float32
 	for _, t := range r.targets {
 		if t.loss.Labels != objective.TwoClasses {
 			continue
 		}
-		own, err := t.Labels(nil, b.Offsets, b.Values)
+		own, err := t.Labels(nil, offsets, words)
 		if err != nil {
 			return nil, nil, err
 		}
 		labels = append(labels, own)
 	}
-	for i := range b.Rows() {
+	for i := range len(offsets) - 1 {
 		if labels == nil || slices.ContainsFunc(labels, func(own []float32) bool { return own[i] == 1 }) {
-			queries = r.query.gather(queries, b.Values[b.Offsets[i]:])
-			items = r.item.gather(items, b.Values[b.Offsets[i]:])
+			queries = r.query.gather(queries, words[offsets[i]:])
+			items = r.item.gather(items, words[offsets[i]:])
 		}
 	}
 	return queries, items, nil

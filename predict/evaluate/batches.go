@@ -41,6 +41,7 @@ type batchTask struct {
 	data      []*offline.Dataset // as each model reads it
 	batchRows int
 	windows   int
+	rankers   [2]*predict.Ranker // by models; nil unless retrieval is measured
 	drift     *drift.Counter
 	matcher   *rowMatcher // for the other model; may be nil
 	warnings  []param.Warning
@@ -52,12 +53,14 @@ type batchSums struct {
 	Loss    [2]metric.Summary // of the model and of the other one
 	// Difference has the differences between the two losses, batch by batch.
 	Difference metric.Summary
+	Ranks      rankDifferences
 	Notes      [2]offline.Notes
 	Drift      drift.Counts
 	RowHashes  []uint32 `json:",omitempty"` // as in Accumulator
 }
 
-func newBatchTask(model *predict.Scorer, data []*offline.Dataset, o Options) (_ *batchTask, err error) {
+func newBatchTask(ctx context.Context, model *predict.Scorer, data []*offline.Dataset,
+	o Options) (_ *batchTask, err error) {
 	if err := o.check(model); err != nil {
 		return nil, err
 	}
@@ -78,6 +81,9 @@ func newBatchTask(model *predict.Scorer, data []*offline.Dataset, o Options) (_ 
 	t.windows = int(max(1, (data[0].ReadRows()+rows-1)/rows))
 	if len(data) > 1 {
 		t.matcher = newRowMatcher(data[1])
+	}
+	if t.rankers, err = o.newRankers(ctx, model); err != nil {
+		return nil, err
 	}
 	t.drift, t.warnings, err = newDriftCounter(model)
 	return t, err
@@ -136,6 +142,9 @@ func (t *batchTask) merge(dst, next *batchSums) error {
 	}
 	dst.RowHashes = mergeRowHashes(dst.RowHashes, next.RowHashes)
 	if err := t.drift.Merge(&dst.Drift, &next.Drift); err != nil {
+		return err
+	}
+	if err := dst.Ranks.merge(&next.Ranks); err != nil {
 		return err
 	}
 	return dst.Difference.Merge(&next.Difference)
@@ -210,10 +219,18 @@ func (t *batchTask) addWindow(ctx context.Context, sums *batchSums, number int, 
 	// The shuffle ignores run.seed, so that all models with the same run.batch are measured on the same batches.
 	batches := cutBatches(linalg.Shuffle(order), t.batchRows)
 	next := 0
-	return offline.InOrder(ctx, len(batches), func(ctx context.Context, i int) ([2]predict.BatchLoss, error) {
-		return t.losses(ctx, w, batches[i], linalg.Mix(uint64(number)<<32|uint64(i)))
-	}, func(losses [2]predict.BatchLoss) error {
-		rows := len(batches[next])
+	type measured struct {
+		losses [2]predict.BatchLoss
+		ranks  [2][]int
+	}
+	return offline.InOrder(ctx, len(batches), func(ctx context.Context, i int) (m measured, err error) {
+		m.losses, err = t.losses(ctx, w, batches[i], linalg.Mix(uint64(number)<<32|uint64(i)))
+		for k := 0; k < len(t.models) && err == nil; k++ {
+			m.ranks[k], err = ranksOf(t.rankers[k], &w[k], batches[i])
+		}
+		return m, err
+	}, func(m measured) error {
+		losses, rows := m.losses, len(batches[next])
 		next++
 		if !math.IsNaN(losses[0].Mean) {
 			sums.Batches++
@@ -221,11 +238,15 @@ func (t *batchTask) addWindow(ctx context.Context, sums *batchSums, number int, 
 		for i := range t.models {
 			sums.Loss[i].AddBatch(rows, losses[i].Mean)
 			sums.Loss[i].AddReported(rows, losses[i].Reported)
+			sums.Loss[i].AddRanks(m.ranks[i])
 		}
 		if len(t.models) > 1 {
 			sums.Difference.AddBatch(rows, losses[0].Mean-losses[1].Mean)
 		}
-		return nil
+		if t.rankers[1] == nil {
+			return nil
+		}
+		return sums.Ranks.add(m.ranks[0], m.ranks[1])
 	})
 }
 

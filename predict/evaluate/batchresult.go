@@ -76,12 +76,10 @@ func (t *batchTask) result(sums *batchSums) (*Result, error) {
 
 func (t *batchTask) addComparison(r *Result, sums *batchSums) {
 	own, other := t.models[0], t.models[1]
-	d := Difference{Difference: sums.Difference.MeanLoss()}
-	if bounds, ok := intervalOverBatches(&sums.Difference, sums.Batches); ok {
-		d.Low, d.High = &bounds.Low, &bounds.High
-	}
+	d := differenceOverBatches(&sums.Difference, sums.Batches)
 	r.Against = &Comparison{ModelSHA256: other.Stored.SHA256(), Metrics: sums.Loss[1].Metrics(), Confidence: confidence,
 		Differences: map[string]Difference{"loss": d}, Unreadable: r.BadRows - sums.Notes[0].Bad}
+	sums.Ranks.addTo(r.Against)
 	if sharesFiles(t.data[1], &own.Job.Data) || t.matcher.knows(sums.RowHashes) {
 		r.Warnings = append(r.Warnings, artifact.WarnOfTrainingRows(otherModel))
 	}
@@ -114,6 +112,15 @@ func labelsOf(m *predict.Scorer) string {
 	}
 	slices.Sort(names)
 	return strings.Join(names, " and ")
+}
+
+// differenceOverBatches returns the mean of some differences between two models, one for each batch.
+func differenceOverBatches(s *metric.Summary, batches int64) Difference {
+	d := Difference{Difference: s.MeanLoss()}
+	if bounds, ok := intervalOverBatches(s, batches); ok {
+		d.Low, d.High = &bounds.Low, &bounds.High
+	}
+	return d
 }
 
 // intervalOverBatches returns Student's interval for a mean loss. The loss of a batch is a mean itself, and so close to

@@ -45,6 +45,8 @@ type Options struct {
 	// Predictions names a column with stored predictions, which are measured instead of the model's own. With a *, it names
 	// the probabilities of the classes, whose labels replace the *.
 	Predictions string `json:",omitempty"`
+	// Corpus opens the items among which model.retrieval ranks those of the rows. If it is nil, that is not measured.
+	Corpus Opener `json:"-"`
 }
 
 // Evaluator evaluates a model on an open dataset.
@@ -73,8 +75,7 @@ func Run(ctx context.Context, r offline.Reader, model *predict.Scorer, in offlin
 }
 
 // run is Run with a function that opens the rows for each model.
-func run(ctx context.Context, model *predict.Scorer, in offline.Input, o Options,
-	open func(*artifact.Model, offline.Input) (*offline.Dataset, error)) (*Result, error) {
+func run(ctx context.Context, model *predict.Scorer, in offline.Input, o Options, open Opener) (*Result, error) {
 	inputs, err := o.Inputs(model, in)
 	if err != nil {
 		return nil, err
@@ -208,6 +209,8 @@ func (o *Options) check(model *predict.Scorer) error {
 	}
 	loss, t := lossOf(model), o.Threshold
 	switch {
+	case o.Corpus != nil && (model.Job.Model.Retrieval == nil || o.Predictions != ""):
+		return param.Errorf(param.Invalid, "--corpus needs a model with model.retrieval, and no --predictions: omit it")
 	case o.MaxBadRows < 0:
 		return param.Errorf(param.Invalid, "--max-bad-rows must be at least 0")
 	case model.Output == predict.Items && (len(o.By) > 0 || o.Importance || o.Unlabeled || t != nil):

@@ -83,7 +83,7 @@ func (g Gate) Compare(ctx context.Context) (c *artifact.Comparison, err error) {
 	return c, cmp.Or(g.addSignal(ctx, c, newest), g.addLostFit(ctx, c))
 }
 
-// addRetrieval adds the metrics of model.retrieval. Only the job has them, since they need its training rows.
+// addRetrieval adds the metrics of model.retrieval. They are those of the job, whose items are only the training rows.
 func (g Gate) addRetrieval(c *artifact.Comparison) {
 	measured := g.Candidate.Stored.Metrics.Holdout
 	if c.Set == plan.SetTest {
@@ -104,7 +104,7 @@ func (g Gate) WhyIncomparable() string {
 		return ""
 	case len(own.Job.ComparedMetrics()) == 0: // no requirement can ask for it
 		return fmt.Sprintf("two %s models cannot be compared", own.Stored.Kind)
-	case own.Job.ComparesTargetsWith(other.Job):
+	case own.Job.ComparesWithoutLoss(other.Job):
 		return ""
 	}
 	return g.whyOtherLoss()
@@ -172,8 +172,13 @@ func (g Gate) evaluateOn(ctx context.Context, against *predict.Scorer, held *hol
 	open := func(m *artifact.Model, in offline.Input) (*offline.Dataset, error) {
 		return offline.Reread(ctx, m, in, cmp.Or(g.Test, g.Train), held)
 	}
+	if against != nil && g.Candidate.Job.ComparesRetrieval() { // the job itself measures only the candidate
+		o.Corpus = func(m *artifact.Model, in offline.Input) (*offline.Dataset, error) {
+			return offline.Reread(ctx, m, in, g.Train, nil)
+		}
+	}
 	r, err := run(ctx, g.Candidate, offline.Input{}, o, open)
-	if err == nil && against != nil && g.whyOtherLoss() != "" { // only the targets are compared
+	if err == nil && against != nil && g.whyOtherLoss() != "" { // only the other metrics are compared
 		delete(r.Against.Differences, "loss")
 		r.Warnings = slices.DeleteFunc(r.Warnings, func(w param.Warning) bool { return w.Code == "unlike_metrics" })
 	}

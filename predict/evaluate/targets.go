@@ -30,13 +30,14 @@ func newTargetsTask(ctx context.Context, model *predict.Scorer, data []*offline.
 	}
 	t := &targetsTask{options: o}
 	if o.Predictions == "" {
-		if t.loss, err = newBatchTask(model, data, o); err != nil {
+		if t.loss, err = newBatchTask(ctx, model, data, o); err != nil {
 			return nil, err
 		}
 	}
 	for _, target := range model.Targets() {
 		own := o
 		own.Require = nil
+		own.Corpus = nil
 		own.Against = sameTarget(o.Against, target.Target)
 		if lossOf(target).Labels != objective.TwoClasses {
 			own.Threshold = nil

@@ -19,7 +19,7 @@ func NewTask(ctx context.Context, model *predict.Scorer, data []*offline.Dataset
 		return newTargetsTask(ctx, model, data, o)
 	}
 	if model.Output == predict.Named {
-		return newBatchTask(model, data, o)
+		return newBatchTask(ctx, model, data, o)
 	}
 	return New(ctx, model, data, o)
 }

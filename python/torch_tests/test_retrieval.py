@@ -135,6 +135,30 @@ def test_metrics_equal_numpy(trained):
     assert "recall_at_10" not in metrics["train"]
 
 
+def test_evaluate_ranks_among_a_corpus(trained):
+    def metrics(*flags):
+        arguments = ("evaluate", trained.path, trained.path.parent / "test.parquet", "--allow-exec", "--json", *flags)
+        return json.loads(command(*arguments).stdout)["metrics"]
+
+    trained.train[["item", "price"]].to_parquet("items.parquet")
+    found = metrics("--corpus", "items.parquet")
+    want = json.loads((trained.path / "report.json").read_text())["metrics"]["test"]
+    for name in "recall_at_10", "ndcg_at_10":
+        assert found[name] == pytest.approx(want[name], abs=1e-9)
+    assert "recall_at_10" not in metrics()
+
+
+def test_the_gate_compares_retrieval(tmp_path):
+    train = ("train", write_job(tmp_path), "run.publish.require=difference.recall_at_10>=0")
+    command(*train)
+    command(*train, "optimizer.rate=1e-6", code=4)
+    first, second = (json.loads(Path(f"out/{name}/report.json").read_text()) for name in ("versions/1", "rejected"))
+    want = second["metrics"]["test"]["recall_at_10"] - first["metrics"]["test"]["recall_at_10"]
+    measures = second["publication"]["comparison"]["measures"]
+    assert measures["difference.recall_at_10"] == pytest.approx(want, abs=1e-9)
+    assert want < measures["difference.recall_at_10.high"] < want + 0.1
+
+
 def test_served_items_equal_numpy(trained):
     CATALOG.to_parquet("items.parquet")
     users = trained.users()
