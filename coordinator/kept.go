@@ -4,8 +4,8 @@ package coordinator
 // memory, which is ordered and restored like one on disk, and whose Dir is empty.
 //
 // The copy only saves time, so nothing waits for it, and it is not moved with a range. A server copies its replicas
-// too, and refuses or drops the copy when memory is short. Without it the job rolls back to an earlier checkpoint, or to
-// the start, and trains up to the best epoch again, which gives the same parameters.
+// too, and refuses or drops the copy when memory is short. Without it the job rolls back to an earlier checkpoint, or
+// to the start, and trains up to the best epoch again, which gives the same parameters.
 
 import (
 	"slices"
@@ -52,7 +52,8 @@ func (p *jobParts) keptOn(round param.Round) []param.NodeID {
 	pool, on := p.placement.serverPool(), slices.Clone(kept.servers)
 	for id, node := range on {
 		// Only the servers with ranges of their own have had the order to copy.
-		if !slices.Contains(pool, node) && kept.replicas != nil && slices.Contains(kept.servers, kept.replicas[id].Node) {
+		isReplicated := kept.replicas != nil && slices.Contains(kept.servers, kept.replicas[id].Node)
+		if isReplicated && !slices.Contains(pool, node) {
 			on[id] = kept.replicas[id].Node
 		}
 		if !slices.Contains(pool, on[id]) {

@@ -112,7 +112,8 @@ func (f *evaluateFlags) register(c *cobra.Command) {
 	flags.StringVar(&f.Predictions, "predictions", "", "measure the stored predictions in this `COLUMN` instead of running "+
 		"the model; for class probabilities, a name in which * stands for each label")
 	flags.StringVar(&f.against, "against", "", "compare with this model on the same rows, with confidence intervals")
-	flags.StringVar(&f.corpus, "corpus", "", "model.retrieval: rank the item of each row among the distinct items at this `PATH`")
+	flags.StringVar(&f.corpus, "corpus", "",
+		"model.retrieval: rank the item of each row among the distinct items at this `PATH`")
 	flags.Float64Var(&f.threshold, "threshold", 0, "predict the positive class above this probability, or margin for hinge (default: the model's)")
 	flags.BoolVar(&f.Importance, "importance", false, "measure the permutation importance of each input column")
 	flags.StringArrayVar(&f.require, "require", nil, "exit with code 4 unless this holds, such as 'auc>=0.8' (comma-separated, or repeated)")

@@ -130,7 +130,7 @@ def check_hashes_on_nodes(parley: str, days: list[Any]) -> None:
         for number, today in enumerate(days[:-1]):
             start = ["model.init=spread"] if number else []
             train(parley, today, "output=spread", "--cluster", addresses[0], *start)
-        print(json.loads(Path(f"spread/versions/{DAYS}/report.json").read_text())["nodes"])
+    assert json.loads(Path(f"spread/versions/{DAYS}/report.json").read_text())["nodes"] == NODES
     assert len(hashes_of_versions("likes")) == DAYS
     assert hashes_of_versions("spread") == hashes_of_versions("likes")
     print(f"All {DAYS} versions have the same hashes on {NODES} nodes.")

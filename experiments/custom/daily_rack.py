@@ -31,6 +31,7 @@ MODULE = {
 }
 NETWORK = {"kind": "mlp", "hidden": [32, 64], "l2": 0}
 PATIENCE = 2
+PAIRS = 5  # of runs, whose ratios show the noise of the machine
 
 
 def write_likes(path: str, users: Any, seed: int) -> None:
@@ -85,21 +86,20 @@ def early_stopping(parley: Path) -> None:
             run={"epochs": 100, "batch": 256, "workers": 1, "ranges": 6},
         )
         stopping = [job, f"run.stop.patience={PATIENCE}"]
-        seconds, stopped = speedup.train_alone(parley, stopping)
+        _, stopped = speedup.train_alone(parley, stopping)
         ran = stopped["epochs"] + PATIENCE
         plain = [job, f"run.epochs={ran}"]
         print(f"{model['kind']}: epoch {stopped['epochs']} of {ran} is the best")
-        print_ratio("in one process", seconds, speedup.train_alone(parley, plain)[0])
+        pairs = [[speedup.train_alone(parley, keys)[0] for keys in (stopping, plain)] for _ in range(PAIRS)]
+        ratios = sorted(round(first / second, 2) for first, second in pairs)
+        print(f"  in one process: {ratios} times the processor time", flush=True)
         for replicas in "run.replicas=1", "run.replicas=2":
-            kill = ["--nodes=3", f"--kill=3:epoch {ran - 1}:"]
-            outcomes = [train_on_rack(parley, [*keys, replicas], *kill) for keys in (stopping, plain)]
-            if outcomes[0].report["model_sha256"] != stopped["model_sha256"]:
+            kill = ["--nodes=2", f"--kill=2:epoch {ran - 1}:"]
+            spread = [replicas, "run.max_trainers=2"]
+            first, second = (train_on_rack(parley, keys + spread, *kill) for keys in (stopping, plain))
+            if first.report["model_sha256"] != stopped["model_sha256"]:
                 sys.exit("error: the job has another hash after the kill than in one process")
-            print_ratio(f"with a killed node and {replicas}", outcomes[0].processor, outcomes[1].processor)
-
-
-def print_ratio(case: str, stopping: float, plain: float) -> None:
-    print(f"  {case}: {stopping:.1f} s for {plain:.1f} s, or {stopping / plain:.2f} times", flush=True)
+            print(f"  with a killed node and {replicas}: {first.processor / second.processor:.2f} times", flush=True)
 
 
 def main() -> None:

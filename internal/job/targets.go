@@ -28,8 +28,8 @@ func ForTarget(j *Job, output string) *Job {
 	return &other
 }
 
-// ComparesWithoutLoss reports whether run.publish compares a model with another one only by metrics that Parley computes
-// from their outputs, and which thus hold for any code: those of a common target, or of retrieval.
+// ComparesWithoutLoss reports whether run.publish compares a model with another one only by metrics that Parley
+// computes from their outputs, and which thus hold for any code: those of a common target, or of retrieval.
 func (j *Job) ComparesWithoutLoss(other *Job) bool {
 	compared := j.requiredDifferences()
 	if compared == nil || slices.Contains(compared, "loss") {

@@ -98,7 +98,8 @@ func TestCustomModelIsNotMeasuredOnLearnedRows(t *testing.T) {
 		t.Errorf("warnings %v, events:\n%s", fresh.Warnings, p.read("fresh/events.jsonl"))
 	}
 	grown := p.train("grown", append(keys, "data.train=grown.jsonl", "run.publish={}")...)
-	if rows := grown.Publication.Comparison.Measures["rows"]; rows < 600 || rows > 900 || !hasWarning(grown, "repeated_rows") {
+	rows := grown.Publication.Comparison.Measures["rows"]
+	if rows < 600 || rows > 900 || !hasWarning(grown, "repeated_rows") {
 		t.Errorf("%v rows are measured, want the 800 new ones; warnings: %v", rows, grown.Warnings)
 	}
 }
@@ -111,7 +112,8 @@ func TestCustomModelSearchesWithoutEarlierParameters(t *testing.T) {
 	if s := next.StartFrom; s.Parameters || s.Searched == nil || next.ModelSHA256 != first.ModelSHA256 {
 		t.Errorf("the job has taken %+v:\n%s", s, p.read("next/events.jsonl"))
 	}
-	if other := p.train("other", append(keys, "model.start_from=first", "optimizer.rate=0.1")...); other.StartFrom.Searched != nil {
+	other := p.train("other", append(keys, "model.start_from=first", "optimizer.rate=0.1")...)
+	if other.StartFrom.Searched != nil {
 		t.Error("the epochs of another rate are taken")
 	}
 }

@@ -21,7 +21,7 @@ func RowHasher(t *feature.Transform, columns int64) func(*batch.CSR) []uint32 {
 	return func(rows *batch.CSR) []uint32 { return rowHashes(rows, names) }
 }
 
-// wordHashes is rowHashes for the rows of a user's model. An id counts by its text, since a warm start renumbers the ids.
+// wordHashes is rowHashes for the rows of a user's model. An id counts by its text, since a warm start renumbers them.
 func wordHashes(rows *batch.CSR, t *feature.Transform, e *usermodel.Encoding) (hashes []uint32) {
 	names := make([]uint64, len(e.Inputs))
 	for i, in := range e.Inputs {

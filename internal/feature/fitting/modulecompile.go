@@ -37,8 +37,8 @@ func (c *planCompiler) module() {
 	c.inputReadings()
 }
 
-// lacksOnlyInput records a fault if the model predicts from a single argument that is no column. Its author has probably
-// meant it to get all columns, so the further faults that the job's columns are no arguments would mislead.
+// lacksOnlyInput records a fault if the model predicts from a single argument that is no column. It is probably
+// meant to get all columns, so the further faults that the job's columns are no arguments would mislead.
 func (c *planCompiler) lacksOnlyInput(arguments []usermodel.Argument) bool {
 	inputs := (&usermodel.Module{Arguments: arguments}).Forward().Arguments
 	if len(inputs) != 1 {
