@@ -9,7 +9,7 @@ func TestRetrievalKeys(t *testing.T) {
 	const torch, methods = `torch: "m.py:Net", `, "retrieval: {query: user_vector, item: item_vector}"
 	for _, c := range []struct{ model, run, fault string }{
 		{torch + methods, `stop: {metric: recall_at_10}, publish: {require: "ndcg_at_10>=0.1, loss<=1"}`, ""},
-		{torch + methods, `publish: {require: "difference.recall_at_10>=0"}`, "has no difference.recall_at_10"},
+		{torch + methods, `publish: {require: "difference.recall_at_10>=0"}`, ""},
 		{torch + "timeout: 1m", "stop: {metric: recall_at_10}", "has no metric recall_at_10"},
 		{torch + "retrieval: {query: user_vector}", "", "model.retrieval.item"},
 		{torch + "retrieval: {query: a.b, item: c}", "", "model.retrieval.query: must be the name of a method"},

@@ -36,10 +36,10 @@ func (s *Server) Keep(job param.JobID, ids []param.RangeID, version param.Versio
 	fits := func(bytes int64) bool { return bytes <= old.bytes || s.memory == nil || s.memory.Spares(bytes) }
 	all := s.replicasOf(job)
 	maps.Copy(all, ranges)
-	if !fits(bytesOf(all)) {
+	if !fits(memoryOf(all)) {
 		all = ranges
 	}
-	kept := keptRanges{version: version, snapshots: map[param.RangeID]*ps.Snapshot{}, bytes: bytesOf(all)}
+	kept := keptRanges{version: version, snapshots: map[param.RangeID]*ps.Snapshot{}, bytes: memoryOf(all)}
 	if !fits(kept.bytes) {
 		return param.Errorf(param.Full, "no memory to spare for a copy of the parameters")
 	}
@@ -74,7 +74,7 @@ func (s *Server) replicasOf(job param.JobID) map[param.RangeID]*hostedRange {
 	return replicas
 }
 
-func bytesOf(ranges map[param.RangeID]*hostedRange) (bytes int64) {
+func memoryOf(ranges map[param.RangeID]*hostedRange) (bytes int64) {
 	for _, h := range ranges {
 		bytes += h.bytes.Load()
 	}
