@@ -94,7 +94,8 @@ func (s *submission) checkCurrentCode(ctx context.Context) error {
 		return err
 	}
 	archive := m.Files[artifact.CodeFile]
-	if archive != j.Model.CodeSHA256 && !j.ComparesWithoutLoss(stored) { // nor is the loss of other files
+	// Nor is one with other files compared by its loss.
+	if archive != j.Model.CodeSHA256 && !j.Run.Publish.ComparesWithoutLoss(&j.Model, &stored.Model) {
 		return nil
 	}
 	if j.Model.RunsSameCode(&stored.Model.CustomOptions, archive) {

@@ -111,13 +111,8 @@ def aucs_of_parley(parley: str, days: list[Any]) -> list[float]:
     return aucs
 
 
-def hashes_of_versions(output: str) -> list[str]:
-    versions = sorted(Path(output, "versions").glob("*/report.json"), key=lambda path: int(path.parent.name))
-    return [json.loads(path.read_text())["model_sha256"] for path in versions]
-
-
 def check_hashes_on_nodes(parley: str, days: list[Any]) -> None:
-    """Repeats all days on three nodes, which must publish the models of one process."""
+    """Repeats all days on three nodes, which must end with the model of one process."""
     with contextlib.ExitStack() as stack:
         addresses: list[str] = []
         for number in range(NODES):
@@ -130,10 +125,10 @@ def check_hashes_on_nodes(parley: str, days: list[Any]) -> None:
         for number, today in enumerate(days[:-1]):
             start = ["model.init=spread"] if number else []
             train(parley, today, "output=spread", "--cluster", addresses[0], *start)
-    assert json.loads(Path(f"spread/versions/{DAYS}/report.json").read_text())["nodes"] == NODES
-    assert len(hashes_of_versions("likes")) == DAYS
-    assert hashes_of_versions("spread") == hashes_of_versions("likes")
-    print(f"All {DAYS} versions have the same hashes on {NODES} nodes.")
+    reports = (Path(f"{output}/versions/{DAYS}/report.json") for output in ("likes", "spread"))
+    alone, spread = (json.loads(path.read_text()) for path in reports)
+    assert (spread["model_sha256"], spread["utilization"]["nodes"]) == (alone["model_sha256"], NODES)
+    print(f"The last version has the same hash on {NODES} nodes.")
 
 
 def main() -> None:

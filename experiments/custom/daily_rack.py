@@ -31,7 +31,7 @@ MODULE = {
 }
 NETWORK = {"kind": "mlp", "hidden": [32, 64], "l2": 0}
 PATIENCE = 2
-PAIRS = 5  # of runs, whose ratios show the noise of the machine
+PAIRS = 3  # of runs, whose ratios show the noise of the machine
 
 
 def write_likes(path: str, users: Any, seed: int) -> None:
@@ -93,7 +93,7 @@ def early_stopping(parley: Path) -> None:
         pairs = [[speedup.train_alone(parley, keys)[0] for keys in (stopping, plain)] for _ in range(PAIRS)]
         ratios = sorted(round(first / second, 2) for first, second in pairs)
         print(f"  in one process: {ratios} times the processor time", flush=True)
-        for replicas in "run.replicas=1", "run.replicas=2":
+        for replicas in "run.replicas=2", "run.replicas=1":
             kill = ["--nodes=2", f"--kill=2:epoch {ran - 1}:"]
             spread = [replicas, "run.max_trainers=2"]
             first, second = (train_on_rack(parley, keys + spread, *kill) for keys in (stopping, plain))

@@ -190,7 +190,7 @@ func (j *Job) CheckRequirements() error {
 func (j *Job) checkMeasure(name string) error {
 	metrics := j.Model.Metrics()
 	if !j.IsStream() {
-		metrics = j.gatedMetrics()
+		metrics = gatedMetrics(j)
 	}
 	metric, bound, isDifference := require.CutDifference(name)
 	_, isDrift := require.CutDrift(name)
@@ -272,16 +272,16 @@ func (j *Job) EvaluatedMetrics() []string {
 }
 
 // gatedMetrics returns the metrics that the gate of a batch job has.
-func (j *Job) gatedMetrics() []string {
+func gatedMetrics(j *Job) []string {
 	return append(j.EvaluatedMetrics(), j.Model.Retrieval.Metrics()...)
 }
 
-// requiredDifferences returns the metrics whose differences run.publish.require names.
-func (j *Job) requiredDifferences() (metrics []string) {
-	if !j.Publishes() {
+// differences returns the metrics whose differences the requirements name. p may be nil.
+func (p *Publish) differences() (metrics []string) {
+	if p == nil {
 		return nil
 	}
-	for _, r := range j.Run.Publish.Requirements() {
+	for _, r := range p.Requirements() {
 		if name, _, isDifference := require.CutDifference(r.Metric); isDifference {
 			metrics = append(metrics, name)
 		}
@@ -294,7 +294,7 @@ func (j *Job) ComparedMetrics() []string {
 	if len(j.Model.RowLoss().Metrics) == 0 {
 		return nil
 	}
-	return slices.DeleteFunc(j.gatedMetrics(), func(name string) bool {
+	return slices.DeleteFunc(gatedMetrics(j), func(name string) bool {
 		_, name = metric.CutTarget(name)
 		return slices.Contains(require.NotCompared, name) || strings.HasPrefix(name, "popularity_")
 	})

@@ -26,9 +26,10 @@ func (r *Retrieval) Metrics() []string {
 }
 
 // ComparesRetrieval reports whether run.publish requires something of the difference in a metric of model.retrieval.
-func (j *Job) ComparesRetrieval() bool {
-	isOfRetrieval := func(name string) bool { return slices.Contains(j.Model.Retrieval.Metrics(), name) }
-	return slices.ContainsFunc(j.requiredDifferences(), isOfRetrieval)
+// p may be nil.
+func (p *Publish) ComparesRetrieval(m *Model) bool {
+	isOfRetrieval := func(name string) bool { return slices.Contains(m.Retrieval.Metrics(), name) }
+	return slices.ContainsFunc(p.differences(), isOfRetrieval)
 }
 
 func (o *CustomOptions) checkRetrieval(c *checker) {

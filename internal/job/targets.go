@@ -29,18 +29,18 @@ func ForTarget(j *Job, output string) *Job {
 }
 
 // ComparesWithoutLoss reports whether run.publish compares a model with another one only by metrics that Parley
-// computes from their outputs, and which thus hold for any code: those of a common target, or of retrieval.
-func (j *Job) ComparesWithoutLoss(other *Job) bool {
-	compared := j.requiredDifferences()
+// computes from their outputs, and which thus hold for any code: those of a common target, or of retrieval. p may be nil.
+func (p *Publish) ComparesWithoutLoss(own, other *Model) bool {
+	compared := p.differences()
 	if compared == nil || slices.Contains(compared, "loss") {
 		return false
 	}
-	for _, t := range other.Model.Targets {
-		if slices.Contains(slices.Collect(maps.Values(j.Model.Targets)), t) {
+	for _, t := range other.Targets {
+		if slices.Contains(slices.Collect(maps.Values(own.Targets)), t) {
 			return true
 		}
 	}
-	return j.ComparesRetrieval() && other.Model.Retrieval != nil
+	return p.ComparesRetrieval(own) && other.Retrieval != nil
 }
 
 // targetMetrics returns the names of the metrics that of gives for each target.

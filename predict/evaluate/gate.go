@@ -104,7 +104,7 @@ func (g Gate) WhyIncomparable() string {
 		return ""
 	case len(own.Job.ComparedMetrics()) == 0: // no requirement can ask for it
 		return fmt.Sprintf("two %s models cannot be compared", own.Stored.Kind)
-	case own.Job.ComparesWithoutLoss(other.Job):
+	case own.Job.Run.Publish.ComparesWithoutLoss(&own.Job.Model, &other.Job.Model):
 		return ""
 	}
 	return g.whyOtherLoss()
@@ -172,7 +172,8 @@ func (g Gate) evaluateOn(ctx context.Context, against *predict.Scorer, held *hol
 	open := func(m *artifact.Model, in offline.Input) (*offline.Dataset, error) {
 		return offline.Reread(ctx, m, in, cmp.Or(g.Test, g.Train), held)
 	}
-	if against != nil && g.Candidate.Job.ComparesRetrieval() { // the job itself measures only the candidate
+	j := g.Candidate.Job
+	if against != nil && j.Run.Publish.ComparesRetrieval(&j.Model) { // the job itself measures only the candidate
 		o.Corpus = func(m *artifact.Model, in offline.Input) (*offline.Dataset, error) {
 			return offline.Reread(ctx, m, in, g.Train, nil)
 		}
