@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 	"strings"
 
 	"parley/datashard"
@@ -82,7 +83,7 @@ func (g Gate) Compare(ctx context.Context) (c *artifact.Comparison, err error) {
 	return c, cmp.Or(g.addSignal(ctx, c, newest), g.addLostFit(ctx, c))
 }
 
-// addRetrieval adds the metrics of model.retrieval. Only the job has them, since they need its training rows.
+// addRetrieval adds the metrics of model.retrieval. They are those of the job, whose items are only the training rows.
 func (g Gate) addRetrieval(c *artifact.Comparison) {
 	measured := g.Candidate.Stored.Metrics.Holdout
 	if c.Set == plan.SetTest {
@@ -95,14 +96,25 @@ func (g Gate) addRetrieval(c *artifact.Comparison) {
 	}
 }
 
-// WhyIncomparable says why the current version is not measured, whatever the rows are, or returns "". The code of a custom
-// model computes its own loss, and after an edit a mere factor could let an untrained model win.
+// WhyIncomparable says why the current version is not measured, whatever the rows are, or returns "".
 func (g Gate) WhyIncomparable() string {
 	own, other := g.Candidate, g.Current
 	switch {
 	case other == nil:
+		return ""
 	case len(own.Job.ComparedMetrics()) == 0: // no requirement can ask for it
 		return fmt.Sprintf("two %s models cannot be compared", own.Stored.Kind)
+	case own.Job.Run.Publish.ComparesWithoutLoss(&own.Job.Model, &other.Job.Model):
+		return ""
+	}
+	return g.whyOtherLoss()
+}
+
+// whyOtherLoss says why the losses of two custom models cannot be compared, or returns "". Each computes its own, and
+// after an edit a mere factor could let an untrained model win.
+func (g Gate) whyOtherLoss() string {
+	own, other := g.Candidate, g.Current
+	switch {
 	case own.Output != predict.Named || other.Output != predict.Named:
 	case own.Stored.Files[artifact.CodeFile] != other.Stored.Files[artifact.CodeFile]:
 		return "it has other code, whose loss may measure something else"
@@ -157,7 +169,19 @@ func (g Gate) evaluateHeldEvents(ctx context.Context, against *predict.Scorer) (
 
 func (g Gate) evaluateOn(ctx context.Context, against *predict.Scorer, held *holdout.Set) (*Result, error) {
 	o := Options{Against: against, MaxBadRows: math.MaxInt64} // the job has applied data.quality
-	return run(ctx, g.Candidate, offline.Input{}, o, func(m *artifact.Model, in offline.Input) (*offline.Dataset, error) {
+	open := func(m *artifact.Model, in offline.Input) (*offline.Dataset, error) {
 		return offline.Reread(ctx, m, in, cmp.Or(g.Test, g.Train), held)
-	})
+	}
+	j := g.Candidate.Job
+	if against != nil && j.Run.Publish.ComparesRetrieval(&j.Model) { // the job itself measures only the candidate
+		o.Corpus = func(m *artifact.Model, in offline.Input) (*offline.Dataset, error) {
+			return offline.Reread(ctx, m, in, g.Train, nil)
+		}
+	}
+	r, err := run(ctx, g.Candidate, offline.Input{}, o, open)
+	if err == nil && against != nil && g.whyOtherLoss() != "" { // only the other metrics are compared
+		delete(r.Against.Differences, "loss")
+		r.Warnings = slices.DeleteFunc(r.Warnings, func(w param.Warning) bool { return w.Code == "unlike_metrics" })
+	}
+	return r, err
 }

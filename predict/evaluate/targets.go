@@ -30,13 +30,14 @@ func newTargetsTask(ctx context.Context, model *predict.Scorer, data []*offline.
 	}
 	t := &targetsTask{options: o}
 	if o.Predictions == "" {
-		if t.loss, err = newBatchTask(model, data, o); err != nil {
+		if t.loss, err = newBatchTask(ctx, model, data, o); err != nil {
 			return nil, err
 		}
 	}
 	for _, target := range model.Targets() {
 		own := o
 		own.Require = nil
+		own.Corpus = nil
 		own.Against = sameTarget(o.Against, target.Target)
 		if lossOf(target).Labels != objective.TwoClasses {
 			own.Threshold = nil
@@ -124,6 +125,7 @@ func (t *targetsTask) join(results []*Result) *Result {
 		own := results[0]
 		r.Rows, r.BadRows = own.Rows, own.BadRows
 		r.Batches = own.Batches
+		r.Drift = own.Drift
 		r.Metrics, r.Intervals = own.Metrics, own.Intervals
 		if r.Against = own.Against; r.Against != nil {
 			r.Against.margins = map[string]float64{}
