@@ -46,7 +46,7 @@ func TestDenseAndSparseRowsOfArrow(t *testing.T) {
 		"other.arrow", matrixStream(t, true, strings.Replace(dense, "[0.5, 0, -2]", "[0, 0.5, -2]", 1)),
 		"sparse.arrow", matrixStream(t, false, `[{"label": 1234567.891, "weight": 0.1, "indices": [1, 3], "values": [0.5, -2]},
 		{"label": 0, "weight": 3, "indices": [], "values": []}, {"label": 2, "weight": 1, "indices": [1, 2, 3], "values": [1, 2, 3]}]`),
-		"lines.svm", "1234567.891 0.1 1:0.5 3:-2\n0 3\n2 1 1:1 2:2 3:3\n")
+		"lines.svm", "1.234567891e+06 0.1 1:0.5 3:-2\n0 3\n2 1 1:1 2:2 3:3\n")
 	openWith := func(name string, rules compat.DataRules) *Scanner {
 		return openAs(t, Source{Path: job.Location(filepath.Join(dir, name)), Spec: fitting.Spec{Rules: rules, Target: fitting.ForCounts}}, Options{})
 	}
