@@ -38,6 +38,15 @@ type DampedHessian interface {
 		hessian *gram.Sum) (n int64, loss float64)
 }
 
+// ConstantHessian is a DampedHessian whose result may not depend on the point and the damping, as under the squared
+// loss. Workers then sum it only in their first pass.
+type ConstantHessian interface {
+	HasConstantHessian() bool
+}
+
+// maxKeptHessians bounds the elements of the constant Hessians that all workers of a job keep, which take 64 MiB.
+const maxKeptHessians = 8 << 20
+
 // hessianSums are a worker's sums for one model with d parameters. With cross-validation, the model's training rows are
 // those outside its fold, and its held-out rows are those of its fold.
 type hessianSums struct {
@@ -58,7 +67,7 @@ type hessianSums struct {
 	hessian []float64
 	// heldOut is the gradient of the held-out rows. It is nil without cross-validation.
 	heldOut []float64
-	// gram accumulates hessian, which is complete only after gram.Finish.
+	// gram accumulates hessian, which is complete only after gram.Finish. It is nil if hessian is known already.
 	gram *gram.Sum
 }
 
@@ -76,14 +85,19 @@ func (p *optimizerWorkers) hessianPass(a Assignment) (*Contribution, error) {
 	d := int(p.Plan.Keys)
 	sums := p.Sums(d * p.task.Pushed(d))
 	models := make([]hessianSums, max(1, p.task.Folds()))
+	isKnown := len(pass.rows.hessians) == len(models)
 	for k := range models {
 		m := &models[k]
 		own := sums[k*d*(d+2):]
 		m.point = slices.Clone(p.state[:d])
 		m.gradient = own[:d]
 		m.hessian = own[d:][:d*d]
-		// Plan.Width is the number of the model's outputs, and so of parameters for each column.
-		m.gram = gram.New(m.hessian, d, p.Plan.Width)
+		if isKnown {
+			copy(m.hessian, pass.rows.hessians[k])
+		} else {
+			// Plan.Width is the number of the model's outputs, and so of parameters for each column.
+			m.gram = gram.New(m.hessian, d, p.Plan.Width)
+		}
 		if p.task.Folds() > 0 {
 			// A fold's model is pulled as its difference from slot 0.
 			linalg.AddTo(m.point, p.state[(param.FoldSlot+k)*d:][:d])
@@ -94,9 +108,11 @@ func (p *optimizerWorkers) hessianPass(a Assignment) (*Contribution, error) {
 	if err := pass.EachShard(func(data *batch.CSR) { rows += p.addHessians(models, data) }); err != nil {
 		return nil, err
 	}
+	if !isKnown {
+		p.finishHessians(pass.rows, models)
+	}
 	var losses []float64
 	for _, m := range models {
-		m.gram.Finish()
 		if m.heldOut != nil {
 			// gram fills only the upper triangle. Without folds, p.finish completes the matrix.
 			mirror(m.hessian, d)
@@ -111,6 +127,20 @@ func (p *optimizerWorkers) hessianPass(a Assignment) (*Contribution, error) {
 	}
 	// finish rounds the sums to float32, and appends the losses and weights as float64s.
 	return p.finish(pass, rows, sums, models[0].loss, models[0].weight, losses...)
+}
+
+// finishHessians completes the Hessians of a pass. The worker keeps them if they are constant, and not too large.
+func (p *optimizerWorkers) finishHessians(worker *workerRowCache, models []hessianSums) {
+	constant, ok := p.Model.(ConstantHessian)
+	elements := int64(len(models)) * int64(len(models[0].hessian)) * int64(p.Plan.Job.Run.Workers)
+	keeps := ok && constant.HasConstantHessian() && elements <= maxKeptHessians
+	worker.hessians = nil
+	for _, m := range models {
+		m.gram.Finish()
+		if keeps {
+			worker.hessians = append(worker.hessians, slices.Clone(m.hessian))
+		}
+	}
 }
 
 // addHessians adds a shard to the sums of all models, and returns the number of its training rows.
@@ -135,7 +165,13 @@ func (p *optimizerWorkers) addHessians(models []hessianSums, data *batch.CSR) (r
 		m := &models[k]
 		fold := int8(k + 1)
 		keep := func(i int) bool { return folds[i] >= 0 && folds[i] != fold }
-		n, loss := model.DampedHessian(data, keep, m.point, p.damping, m.gradient, m.gram)
+		var n int64
+		var loss float64
+		if m.gram == nil {
+			n, loss = model.Accumulate(data, keep, m.point, m.gradient, nil, nil)
+		} else {
+			n, loss = model.DampedHessian(data, keep, m.point, p.damping, m.gradient, m.gram)
+		}
 		m.loss += loss
 		m.weight += weightOf(data.Weights, n, keep)
 		if m.heldOut != nil {

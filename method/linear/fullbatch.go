@@ -98,6 +98,9 @@ func (m *Model) Product(rows *batch.CSR, keep func(i int) bool, rowHessians []fl
 	return n
 }
 
+// HasConstantHessian implements trainer.ConstantHessian.
+func (m *Model) HasConstantHessian() bool { return objective.IsQuadratic(m.smooth) }
+
 // DampedHessian implements trainer.DampedHessian. It is like Accumulate, but adds the whole Hessian to hessian. A row
 // far from the decision boundary has next to no curvature, so a plain Newton step could throw it far across. If the
 // loss is an objective.Barrier, one that is nearly linear on both sides of a corner, each row therefore gets further

@@ -140,6 +140,12 @@ type Barrier interface {
 	Barrier(margin float64, label float32) float64
 }
 
+// IsQuadratic reports whether the second derivative of a function is the same for all margins and labels.
+func IsQuadratic(f Function) bool {
+	_, is := f.(squared)
+	return is
+}
+
 // Clipped returns the objective with the results of Gradient limited to ±bound, or o itself for the bound 0.
 func (o *Objective) Clipped(bound float64) *Objective {
 	if bound == 0 {
