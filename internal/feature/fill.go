@@ -97,10 +97,13 @@ func (b *State) fillOrdinary(f *Feature, prepared []float64, column uint32, colu
 	linalg.Standardize(values, prepared, center, scale)
 	bits := buffer.View[uint32](values)
 	var largest uint32
-	for row, x := range prepared {
-		v := bits[row]
-		v ^= (v ^ mean) & -uint32(bit(x != x))
-		columns[row] = columnIf(v<<1 != 0, column)
+	for row, v := range bits {
+		// These masks take no comparisons, whose results would each wait for the one before.
+		const infinity = 0xFF << 24 // without the sign
+		isNaN := uint32((infinity - int64(v<<1)) >> 63)
+		v ^= (v ^ mean) & isNaN
+		isZero := uint32((int64(v<<1) - 1) >> 63)
+		columns[row] = column | isZero // which is noColumn for a zero
 		bits[row] = v
 		largest = max(largest, v<<1)
 	}

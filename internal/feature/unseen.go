@@ -56,25 +56,34 @@ func (u *UnseenCounter) Add(rows *batch.CSR, row int) {
 	lo, hi := rows.Offsets[row], rows.Offsets[row+1]
 	columns := rows.Columns[lo:hi]
 	values := rows.Values[lo:hi]
-	counts := u.Counts[:len(u.Columns)]
 	at := 0
 	for i := range u.Columns {
 		c := &u.Columns[i]
-		if c.ids {
-			counts[i] += countUnseenIDs(values[min(c.first, hi-lo):min(c.end, hi-lo)])
+		if c.Numeric && at < len(columns) && columns[at] == c.first && c.low < values[at] && values[at] < c.high {
+			at++ // the usual case
 			continue
 		}
-		for at < len(columns) && columns[at] < c.first {
+		for !c.ids && at < len(columns) && columns[at] < c.first {
 			at++
 		}
-		var x float32
-		if at < len(columns) && columns[at] < c.end {
-			x = values[at]
-		}
-		if c.Numeric && (x <= c.low || x >= c.high) && !slices.Contains(c.infinite, x) || !c.Numeric && x == 0 {
-			counts[i]++
-		}
+		u.Counts[i] += c.count(columns[at:], values[at:], values)
 	}
+}
+
+// count returns how many unseen values a row has in the column. The row's nonzeros from that column on are given, and
+// all its values, which are words if it belongs to a user's model.
+func (c *CountedColumn) count(columns []uint32, values, words []float32) int64 {
+	if n := uint32(len(words)); c.ids {
+		return countUnseenIDs(words[min(c.first, n):min(c.end, n)])
+	}
+	var x float32
+	if len(columns) > 0 && columns[0] < c.end {
+		x = values[0]
+	}
+	if c.Numeric {
+		return int64(bit((x <= c.low || x >= c.high) && !slices.Contains(c.infinite, x)))
+	}
+	return int64(bit(x == 0))
 }
 
 // List returns the counts of the numeric or of the other columns that are not 0, as in "12 of city, 1 of shop".

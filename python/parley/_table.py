@@ -222,6 +222,8 @@ def column_of(name: object, cells: Any) -> Any:
     if isinstance(cells, ARRAYS):
         return cells
     try:
+        if type(cells) is np.ndarray and cells.dtype.kind == "f" and not np.isnan(cells).any():
+            return pa.array(cells)  # Arrow's own search for NaN takes ten times as long.
         return pa.array(np.asarray(cells) if hasattr(cells, "sparse") else cells, from_pandas=True)
     except (pa.ArrowException, TypeError, OverflowError) as error:
         raise InputError(f"column {name!r}: {error}: convert it to a single type, such as str or float") from None
