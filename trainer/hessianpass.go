@@ -85,7 +85,7 @@ func (p *optimizerWorkers) hessianPass(a Assignment) (*Contribution, error) {
 	d := int(p.Plan.Keys)
 	sums := p.Sums(d * p.task.Pushed(d))
 	models := make([]hessianSums, max(1, p.task.Folds()))
-	isKnown := len(pass.rows.hessians) == len(models)
+	isKnown := pass.rows.hessians != nil && pass.rows.hessianTask == p.task
 	for k := range models {
 		m := &models[k]
 		own := sums[k*d*(d+2):]
@@ -135,6 +135,7 @@ func (p *optimizerWorkers) finishHessians(worker *workerRowCache, models []hessi
 	elements := int64(len(models)) * int64(len(models[0].hessian)) * int64(p.Plan.Job.Run.Workers)
 	keeps := ok && constant.HasConstantHessian() && elements <= maxKeptHessians
 	worker.hessians = nil
+	worker.hessianTask = p.task
 	for _, m := range models {
 		m.gram.Finish()
 		if keeps {

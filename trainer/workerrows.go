@@ -43,8 +43,10 @@ type workerRowCache struct {
 	curvatures [][]float64
 	// scratch is the memory for the curvatures of another shard, which are computed in each pass.
 	scratch []float64
-	// hessians has the worker's exact Hessian for each model of a pass, if these are the same in all passes.
+	// hessians has the worker's exact Hessian for each model of a pass, if these are the same at all points.
 	hessians [][]float64
+	// hessianTask is the task of that pass, whose folds decide which rows each Hessian has.
+	hessianTask param.FullBatchTask
 	// selections has the subsets of the worker's columns that the passes of the Gibbs sampler update. It is nil until
 	// they are needed.
 	selections []columnSelection

@@ -230,7 +230,9 @@ func (r *RowScaler) newFullRow(columns int) *fullRow {
 // appendScaled appends the standardized values of a row.
 func (f *fullRow) appendScaled(dst, row []float32) []float32 {
 	dst = slices.Grow(dst, len(row))
-	scaled, centers, inverses := dst[len(dst):][:len(row)], f.centers[:len(row)], f.inverses[:len(row)]
+	scaled := dst[len(dst):][:len(row)]
+	centers := f.centers[:len(row)]
+	inverses := f.inverses[:len(row)]
 	for j, x := range row {
 		scaled[j] = float32((float64(x) - centers[j]) * inverses[j])
 	}
