@@ -117,12 +117,12 @@ func TestFaultsOfFormats(t *testing.T) {
 			"features: does nothing for format libsvm, only for " + table + end + "\n" +
 				"label: does nothing for format libsvm, only for csv, tsv, spaces, jsonl, arrow, parquet, documents, uci-bow, matrix-market, npz or idx" + end + "\n" +
 				"weight: does nothing for format libsvm, only for " + table + end},
-		{"libsvm", "text: {}", "text: does nothing for format libsvm, only for csv, tsv, spaces, jsonl, arrow, parquet, documents, text, uci-bow or matrix-market" + end},
+		{"libsvm", "text: {}", "text: does nothing for format libsvm, only for csv, tsv, spaces, jsonl, arrow, parquet, documents, text, uci-bow, matrix-market or npz" + end},
 		{"libsvm", "hash: {bits: 3}, scale: 2", ""},
 		{"vw", "hash: {bits: 3}", ""},
 		{"vw", "scale: 2", "scale: does nothing for format vw, only for libsvm, uci-bow, matrix-market, npz or idx" + end},
 		{"csv", "scale: 1", "scale: does nothing for format csv, only for libsvm, uci-bow, matrix-market, npz or idx" + end},
-		{"idx", "scale: 0.5, hash: {bits: 3}", "hash: does nothing for format idx, only for csv, tsv, spaces, jsonl, arrow, parquet, documents, libsvm, vw, text, uci-bow or matrix-market" + end},
+		{"idx", "scale: 0.5, hash: {bits: 3}", "hash: does nothing for format idx, only for csv, tsv, spaces, jsonl, arrow, parquet, documents, libsvm, vw, text, uci-bow, matrix-market or npz" + end},
 		{"uci-bow", "text: {weight: binary, min_df: 3, max_df: 0.5, normalize: true}", ""},
 		{"uci-bow", "text: {field: text, label: a, max_terms: 0, ngrams: [1, 1], stop: none, lowercase: true}",
 			strings.Join([]string{
