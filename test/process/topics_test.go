@@ -91,7 +91,9 @@ func TestTopics(t *testing.T) {
 		}
 	}
 	p.write("query.txt", "a rocket\nto the moon\n")
-	if first := p.ok("similar", "out", "news.jsonl", "query.txt", "--top", "1"); !strings.HasPrefix(first, "1\t") {
+	// The odd rows are about space. With two topics their cosines differ only by rounding.
+	first, row, cosine := p.ok("similar", "out", "news.jsonl", "query.txt", "--top", "1"), 0, 0.0
+	if _, err := fmt.Sscan(first, &row, &cosine); err != nil || row%2 != 1 || cosine < 0.99 {
 		t.Errorf("similar to a file: %q", first)
 	}
 	p.ok("model", "export", "out", "--to", "npz", "--out", "topics.npz")

@@ -21,6 +21,7 @@ var exempt = map[string]string{
 	"custom/custom.go":                       "draws the initial values of a user's model, whose bits a probe batch compares between nodes",
 	"internal/testing/testmodel":             "is a user's model, whose bits a probe batch compares between nodes",
 	"datashard/parsebench":                   "generates data for a benchmark",
+	"internal/usermodel/graph":               "serves a PyTorch module, whose own outputs depend on the processor and are compared with it",
 	"runner/survey":                          "profiles data and drafts a job file, which is an input of training",
 	"internal/report/chart":                  "draws charts",
 	"internal/numeric/smallfit":              "fits for the warnings of selfcheck and the drafts of survey",
