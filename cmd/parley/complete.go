@@ -49,8 +49,14 @@ func completeArgs(each ...cobra.CompletionFunc) cobra.CompletionFunc {
 	}
 }
 
+// completesFlags is false in a process that runs many commands, since cobra keeps each flag with a completion forever.
+var completesFlags = true
+
 // completeFlag registers the completion of a flag's value.
 func completeFlag(c *cobra.Command, flag string, propose cobra.CompletionFunc) {
+	if !completesFlags {
+		return
+	}
 	if err := c.RegisterFlagCompletionFunc(flag, propose); err != nil {
 		panic("parley: " + err.Error()) // there is no such flag
 	}

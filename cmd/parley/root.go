@@ -83,7 +83,8 @@ func addCommands(root *cobra.Command) {
 	group("Work with a cluster", devCommand(), statusCommand(), jobsCommand(), jobCommand(), waitCommand(), loginCommand(), logoutCommand())
 	group("Operate a cluster", agentCommand(), healthCommand(), coordinatorsCommand(), keysCommand(), tokenCommand(),
 		backupCommand(), restoreCommand())
-	root.AddCommand(benchCommand(), completionCommand(), pipeCommand(), memberCommand(), versionCommand())
+	root.AddCommand(benchCommand(), completionCommand(), pipeCommand(), repeatCommand(), memberCommand(),
+		versionCommand())
 }
 
 // defaultToNoArgs makes the commands that declare no positional arguments reject them, and complete none.

@@ -4,20 +4,14 @@ import functools
 import importlib.metadata
 import importlib.util
 import os
-import select
-import signal
-import subprocess
 import sys
-import tempfile
 from collections.abc import Callable
 from pathlib import Path
 
 from ._errors import ParleyError, error_of, warn
+from ._process import execute
 from ._progress import Progress, can_redraw
 from ._scratch import StrPath
-
-# An interrupted command waits up to 20 seconds for its last checkpoint.
-STOP_SECONDS = 30
 
 
 @functools.cache
@@ -44,63 +38,43 @@ def run(
     accept: int = 0,
     cores: int | None = None,
     own_python: bool = False,
+    reuse: bool = False,
 ) -> bytes:
-    """Run the binary until it exits, and return its standard output.
+    """Run a command of the binary, and return its standard output.
 
     Its error becomes an exception, and its warnings go to `on_warning`. `scratch` is removed from both.
     The exit code `accept` counts as success if there is output, and its error is then dropped. `cores` limits the
     threads that compute. With `own_python`, PyTorch modules run in this interpreter by default, if it has PyTorch.
+    With `reuse`, the process stays for a few seconds to run the next such command. That suits only commands whose
+    output is temporary.
     """
     output = Progress(progress)
-    command = [binary(), *arguments]
-    # On a pseudo-terminal the command would draw its bar too, but also reword and wrap its messages.
-    env = os.environ | {"PARLEY_BAR": "1"} if progress and can_redraw() else None
+    env = dict(os.environ)
+    if progress and can_redraw():
+        # On a pseudo-terminal the command would draw its bar too, but also reword and wrap its messages.
+        env["PARLEY_BAR"] = "1"
     if cores is not None:
-        env = {**(env or os.environ), "GOMAXPROCS": str(cores)}
+        env["GOMAXPROCS"] = str(cores)
     if own_python and sys.executable and ("torch" in sys.modules or importlib.util.find_spec("torch")):
-        env = {"PARLEY_PYTHON": sys.executable, **(env or os.environ)}
-    reader, writer = os.pipe()
-    with open(reader, "rb"), open(writer, "wb") as stderr, tempfile.TemporaryFile() as stdout:
-        child = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=stdout, stderr=stderr, env=env)
-        try:
-            stderr.close()
-            _follow(reader, output)
-            code = child.wait()
-        except BaseException:
-            _stop(child, reader, output)
-            if progress and output.error():
-                print(strip_scratch(output.error(), scratch), file=sys.stderr)
-            raise
-        finally:
-            output.draw("")
-        if code < 0 or (code and not output.error()):
-            how = f"by signal {-code}" if code < 0 else f"with exit code {code}"
-            raise ParleyError("\n".join([f"the parley process ended {how}", *output.lines]))
-        stdout.seek(0)
-        printed = stdout.read()
-        if code and not (code == accept and printed):
-            raise error_of(code, strip_scratch(output.error(), scratch))
-        for text in output.warnings()[: -1 if code else None]:  # the last message of a failure is its error
-            on_warning(strip_scratch(text, scratch))
-        return printed
+        env.setdefault("PARLEY_PYTHON", sys.executable)
+    try:
+        code, printed = execute(binary(), [os.fspath(argument) for argument in arguments], env, output, reuse)
+    except BaseException:
+        if progress and output.error():
+            print(strip_scratch(output.error(), scratch), file=sys.stderr)
+        raise
+    finally:
+        output.draw("")
+    if code < 0 or (code and not output.error()):
+        how = f"by signal {-code}" if code < 0 else f"with exit code {code}"
+        raise ParleyError("\n".join([f"the parley process ended {how}", *output.lines]))
+    if code and not (code == accept and printed):
+        raise error_of(code, strip_scratch(output.error(), scratch))
+    for text in output.warnings()[: -1 if code else None]:  # the last message of a failure is its error
+        on_warning(strip_scratch(text, scratch))
+    return printed
 
 
 def strip_scratch(text: str, scratch: Path | None) -> str:
     """Strip the temporary directory from the paths in a text. It no longer exists when the text is read."""
     return text.replace(f"{scratch}{os.sep}", "") if scratch else text
-
-
-def _follow(reader: int, output: Progress, silence: float | None = None) -> None:
-    """Read until the command closes its standard error, or is silent for `silence` seconds."""
-    while (silence is None or select.select([reader], [], [], silence)[0]) and (chunk := os.read(reader, 65536)):
-        output.feed(chunk)
-
-
-def _stop(child: subprocess.Popen[bytes], reader: int, output: Progress) -> None:
-    """Let the process stop its job gracefully. Kill it if it hangs, or at a second Ctrl-C."""
-    try:
-        child.send_signal(signal.SIGINT)
-        _follow(reader, output, STOP_SECONDS)
-    finally:
-        child.kill()
-        child.wait()

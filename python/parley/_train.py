@@ -176,6 +176,7 @@ def train(
             accept=UNMET,
             cores=cores,
             own_python=local or cluster == SCHEDULER,
+            reuse=local and temporary and "train" in prepared.in_memory,
         )
         run = Run(json.loads(report), output, temporary, allow_exec) if report or cluster != SCHEDULER else None
     try:

@@ -123,6 +123,7 @@ def test_no_limit_of_depth():
 
 def test_n_jobs_limits_the_cores(matrix, monkeypatch):
     monkeypatch.delenv("GOMAXPROCS", raising=False)
+    monkeypatch.setattr("parley._process._idle", [])
     seen, start = [], subprocess.Popen
     monkeypatch.setattr(subprocess, "Popen", lambda *args, **kw: seen.append(kw.get("env")) or start(*args, **kw))
     Regressor(n_estimators=1, n_jobs=1).fit(*matrix)

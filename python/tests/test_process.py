@@ -5,10 +5,12 @@ import os
 import signal
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 import parley
+from parley import _process
 from parley._progress import Progress
 
 ENDLESS = """
@@ -71,3 +73,62 @@ def test_an_error_may_come_byte_by_byte():
     for byte in "parley: a warning\n\r\x1b[Kbar\r\x1b[Kparley: Tromsø\nand more\n".encode():
         progress.feed(bytes([byte]))
     assert progress.error() == "Tromsø\nand more"
+
+
+@pytest.fixture
+def started(monkeypatch):
+    """The processes that the test starts. None is waiting at its beginning."""
+    processes, start = [], subprocess.Popen
+
+    def note(*arguments, **keywords):
+        processes.append(start(*arguments, **keywords))
+        return processes[-1]
+
+    monkeypatch.setattr(_process, "_idle", [])
+    monkeypatch.setattr(subprocess, "Popen", note)
+    return processes
+
+
+def fitted(X, y):
+    return parley.Regressor().fit(X, y).model_.sha256
+
+
+def test_fits_share_a_process_and_get_the_models_of_new_ones(matrix, started, monkeypatch):
+    X, y = matrix
+    hashes = [fitted(X, y), fitted(X[:100, :2], -y[:100]), fitted(X, y)]
+    assert len(started) == 1
+    monkeypatch.setenv("ANYTHING", "changed")
+    assert fitted(X[:100, :2], -y[:100]) == hashes[1] != hashes[0] == hashes[2]
+    assert [process.returncode is None for process in started] == [False, True]
+
+
+def test_a_failed_fit_does_not_affect_the_next(matrix, started):
+    want = fitted(*matrix)
+    with pytest.raises(parley.InputError, match="nonsense"):
+        parley.Regressor(run={"nonsense": 1}).fit(*matrix)
+    assert fitted(*matrix) == want
+    assert len(started) == 2
+
+
+@pytest.mark.parametrize("ending", [signal.SIGINT, signal.SIGKILL])
+def test_a_waiting_process_that_has_ended_is_replaced(matrix, started, ending):
+    want = fitted(*matrix)
+    started[0].send_signal(ending)
+    started[0].wait()
+    assert fitted(*matrix) == want
+
+
+def test_a_process_that_stops_waiting_as_a_fit_begins_is_replaced(matrix, started, monkeypatch):
+    want = fitted(*matrix)
+    started[0].send_signal(signal.SIGINT)
+    started[0].wait()
+    monkeypatch.setattr(_process.Process, "has_ended", lambda _: False)
+    assert fitted(*matrix) == want
+
+
+def test_threads_fit_in_processes_of_their_own(matrix, started):
+    X, y = matrix
+    with ThreadPoolExecutor(3) as pool:
+        got = list(pool.map(lambda factor: fitted(X, factor * y), [1, 2, 3] * 3))
+    assert got == [fitted(X, factor * y) for factor in (1, 2, 3)] * 3
+    assert len(started) <= 3
