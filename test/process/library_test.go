@@ -34,7 +34,7 @@ func TestLibraryHasTheHashOfTheCommand(t *testing.T) {
 	request.Output = t.TempDir()
 	request.Cluster = startNode(t, throttle.flags()...).Bind
 	request.Once = "nightly"
-	cancelAfterAnEpoch(t, request)
+	cancelAfterEpochs(t, request, 1)
 	throttle.release()
 	request.Resume = true
 	check(request)
@@ -49,19 +49,20 @@ func TestLibraryHasTheHashOfTheCommand(t *testing.T) {
 func TestLibraryResumesLocally(t *testing.T) {
 	longTest(t)
 	request := library.Request{JobFile: jobFile(t), Output: t.TempDir(), Overrides: []string{"run.epochs=100000"}}
-	first := cancelAfterAnEpoch(t, request)
+	first := cancelAfterEpochs(t, request, 3)
 	request.Resume = true
-	second := cancelAfterAnEpoch(t, request)
-	if second.resumes == 0 || second.lastEpoch <= first.lastEpoch || second.firstEpoch < first.lastEpoch {
+	second := cancelAfterEpochs(t, request, 3)
+	// Training goes on while the last checkpoint is written, so epochs after the cancellation may be repeated.
+	if second.resumes == 0 || second.firstEpoch < first.cancelledAt {
 		t.Errorf("the first call has seen %+v, and the second %+v", first, second)
 	}
 }
 
 // seenProgress is what a call of Train has reported.
-type seenProgress struct{ resumes, firstEpoch, lastEpoch int }
+type seenProgress struct{ resumes, firstEpoch, cancelledAt int }
 
-// cancelAfterAnEpoch trains until an epoch is reported, and checks that Train then returns the error of its context.
-func cancelAfterAnEpoch(t *testing.T, request library.Request) (seen seenProgress) {
+// cancelAfterEpochs trains until n epochs are reported, and checks that Train then returns the error of its context.
+func cancelAfterEpochs(t *testing.T, request library.Request, n int) (seen seenProgress) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -73,8 +74,10 @@ func cancelAfterAnEpoch(t *testing.T, request library.Request) (seen seenProgres
 			if seen.firstEpoch == 0 {
 				seen.firstEpoch = p.Epoch
 			}
-			seen.lastEpoch = p.Epoch
-			cancel()
+			if n--; n == 0 {
+				seen.cancelledAt = p.Epoch
+				cancel()
+			}
 		}
 	}
 	if _, err := library.Train(ctx, request); !errors.Is(err, context.Canceled) {
