@@ -232,7 +232,7 @@ func Turn(rows []float64, low int, turns []float64) {
 // 1968). off is overwritten.
 func implicitQL(d, off []float64, stripes [][]float64) {
 	n, shift, largest := len(d), 0.0, 0.0
-	list := givensRotations{turns: make([]float64, 0, mostTurns+2*n)}
+	list := givensRotations{turns: make([]float64, 0, min(mostTurns, 4*n*n)+2*n)}
 	for l := range n {
 		largest = max(largest, math.Abs(d[l])+math.Abs(off[l]))
 		small := float64(largest * 0x1p-52)

@@ -1,6 +1,8 @@
 package linear
 
 import (
+	"sync"
+
 	"parley/internal/linalg"
 	"parley/internal/linalg/gram"
 	"parley/internal/numeric/objective"
@@ -42,30 +44,57 @@ func (m *Model) Accumulate(rows *batch.CSR, keep func(i int) bool, weights []flo
 func (m *Model) accumulate(rows *batch.CSR, keep func(i int) bool, weights []float32, gradient []float64,
 	visit func(i int, columns []uint32, values []float32, margin, h float64)) (n int64, loss float64) {
 	d := len(weights) - 1
-	for i, label := range rows.Labels {
-		if !keep(i) {
-			continue
-		}
-		// unknown is the number of the row's nonzeros that are in unknown columns. The explicit float64 conversions
-		// below keep the compiler from fusing a product with a sum, which would change the bits on some processors.
-		margin, unknown := marginOf(rows, i, weights)
-		l, g, h := m.smooth.Derivatives(margin, label)
-		weight := 1.0
-		if rows.Weights != nil {
-			weight = float64(rows.Weights[i])
-			l = float64(l * weight)
-			g = float64(g * weight)
-		}
+	m.eachDerived(rows, keep, weights, func(i int, margin, l, g, h float64) {
 		n++
 		loss += l
-		lo, hi := rows.Offsets[i], rows.Offsets[i+1]-uint32(unknown) // unknown columns come last in a row
-		linalg.ScatterAxpy(gradient, rows.Columns[lo:hi], rows.Values[lo:hi], g)
+		// Known returns the row without its unknown columns.
+		columns, values, _ := rows.Known(i, d)
+		linalg.ScatterAxpy(gradient, columns, values, g)
 		gradient[d] += g
 		if visit != nil {
-			visit(i, rows.Columns[lo:hi], rows.Values[lo:hi], margin, float64(h*weight))
+			visit(i, columns, values, margin, h)
+		}
+	})
+	return n, loss
+}
+
+// derivedRows has the derivatives of some rows, which are few enough to stay in the processor's cache.
+type derivedRows struct {
+	rows                                 [derivedAtOnce]int
+	labels                               [derivedAtOnce]float32
+	margins, losses, gradients, hessians [derivedAtOnce]float64
+}
+
+const derivedAtOnce = 64
+
+var derivedPool = sync.Pool{New: func() any { return new(derivedRows) }}
+
+// eachDerived calls visit with each kept row in order: its margin, and its weighted loss with the first and the second
+// derivative. It derives several rows at once, since the exponential function and the logarithm then take a tenth of
+// the time.
+func (m *Model) eachDerived(rows *batch.CSR, keep func(i int) bool, weights []float32,
+	visit func(i int, margin, loss, gradient, hessian float64)) {
+	r := derivedPool.Get().(*derivedRows)
+	defer derivedPool.Put(r)
+	for next := 0; next < rows.Rows(); {
+		n := 0
+		for ; n < derivedAtOnce && next < rows.Rows(); next++ {
+			if keep(next) {
+				r.rows[n] = next
+				r.labels[n] = rows.Labels[next]
+				r.margins[n], _ = marginOf(rows, next, weights)
+				n++
+			}
+		}
+		r.gradients = r.margins
+		objective.DeriveAll(m.smooth, r.losses[:n], r.gradients[:n], r.hessians[:n], r.labels[:n])
+		for k, i := range r.rows[:n] {
+			// The conversions keep the compiler from fusing a product with a sum, which would change the bits on some
+			// processors.
+			w := batch.Weight(rows.Weights, i)
+			visit(i, r.margins[k], float64(w*r.losses[k]), float64(w*r.gradients[k]), float64(w*r.hessians[k]))
 		}
 	}
-	return n, loss
 }
 
 // RowHessianSize returns 1: a row's Hessian is a single number, the weighted second derivative of its loss.
@@ -73,10 +102,8 @@ func (m *Model) RowHessianSize() int { return 1 }
 
 // RowHessians stores each row's weighted second derivative at a point in rowHessians.
 func (m *Model) RowHessians(rowHessians []float64, rows *batch.CSR, point []float32) {
-	for i := range rows.Labels {
-		margin, _ := marginOf(rows, i, point)
-		rowHessians[i] = objective.Hessian(m.smooth, margin, rows.Labels[i]) * batch.Weight(rows.Weights, i)
-	}
+	all := func(int) bool { return true }
+	m.eachDerived(rows, all, point, func(i int, _, _, _, h float64) { rowHessians[i] = h })
 }
 
 // Product implements trainer.HessianMultiplier. It adds the Hessian times direction to product, as the sum of

@@ -125,13 +125,45 @@ func (d *Decoder) AppendRows(dst *batch.CSR, bad *table.BadRows, p *libsvm.Parse
 	dst.Columns = slices.Grow(dst.Columns, nonzeros)
 	dst.Values = slices.Grow(dst.Values, nonzeros)
 	dst.Reserve(0, 0)
-	for row := range d.cells.Rows {
+	for row := 0; row < d.cells.Rows; row++ {
 		columns, values := d.Row(row)
+		first := len(dst.Columns)
 		p.AppendRow(dst, bad, float32(d.Label(row)), columns, values, base)
+		// A row that p has taken whole shows what it would make of the following ones with the same columns.
+		if p.HashBits == 0 && len(values) > 1 && len(dst.Columns)-first == len(values) {
+			row += d.appendAlike(dst, row)
+		}
 	}
 	if weighted {
 		for _, w := range d.cells.Columns[weightColumn].Numbers {
 			dst.Weights = append(dst.Weights, float32(w))
 		}
 	}
+}
+
+// appendAlike appends the rows after one that have the same consecutive columns, as all rows of a dense matrix do, and
+// returns their number. That row is the last of dst.
+func (d *Decoder) appendAlike(dst *batch.CSR, row int) (n int) {
+	indices, values := &d.cells.Columns[indexColumn], &d.cells.Columns[valueColumn]
+	if len(indices.Cell(row)) != wordBytes || len(values.Cell(row))%wordBytes != 0 {
+		return 0
+	}
+	size := values.End[row] - values.Start[row]
+	firstColumn := [wordBytes]byte(indices.Cell(row))
+	isAlike := func(i int) bool {
+		return indices.End[i]-indices.Start[i] == wordBytes && [wordBytes]byte(indices.Cell(i)) == firstColumn &&
+			values.Start[i] == values.End[i-1] && values.End[i]-values.Start[i] == size
+	}
+	width := int(size / wordBytes)
+	for i := row + 1; i < d.cells.Rows && isAlike(i); i++ {
+		n++
+		dst.Labels = append(dst.Labels, float32(d.Label(i)))
+		dst.Offsets = append(dst.Offsets, uint32(len(dst.Values)+n*width))
+	}
+	dst.Values = append(dst.Values, buffer.View[float32](values.Text[values.End[row]:values.End[row+n]])...)
+	for first := len(dst.Columns) - width; len(dst.Columns) < len(dst.Values); { // the copies double
+		some := dst.Columns[first:]
+		dst.Columns = append(dst.Columns, some[:min(len(some), len(dst.Values)-len(dst.Columns))]...)
+	}
+	return n
 }

@@ -10,7 +10,6 @@ import (
 
 	"parley/internal/feature"
 	"parley/internal/linalg"
-	"parley/internal/numeric/metric"
 	"parley/internal/numeric/radix"
 	"parley/internal/numeric/stats"
 	"parley/internal/rows/batch"
@@ -108,7 +107,7 @@ func (c *sampledColumn) add(in *feature.InputValues, rows []int) {
 		case state == feature.MissingValue:
 			c.missing++
 		case c.kind != "category":
-			c.numbers = append(c.numbers, in.Numbers[row])
+			c.numbers = appendDoubling(c.numbers, in.Numbers[row])
 			if in.Seconds != nil {
 				c.seconds = append(c.seconds, in.Seconds[row])
 			}
@@ -132,7 +131,7 @@ func (b *Builder) AddSparse(all *batch.CSR, rows []int) {
 			if x := all.Values[at]; x == 1 {
 				c.ones++
 			} else {
-				c.others = append(c.others, float64(x))
+				c.others = appendDoubling(c.others, float64(x))
 			}
 		}
 	}
@@ -152,10 +151,11 @@ func (b *Builder) sparseColumn(column uint32) *sparseColumn {
 // Baseline returns the histograms. whole says that the sample has all rows, and name names a column of sparse rows.
 func (b *Builder) Baseline(whole bool, name func(column uint32) string) *Baseline {
 	out := new(Baseline)
+	sorter := new(radix.NumberSorter)
 	for i := range b.columns {
 		c, done := b.counted[b.columns[i].name]
 		if !done {
-			c = b.columns[i].histogram(whole)
+			c = b.columns[i].histogram(whole, sorter)
 		}
 		out.Columns = append(out.Columns, c)
 	}
@@ -171,14 +171,14 @@ func (b *Builder) Baseline(whole bool, name func(column uint32) string) *Baselin
 			numbers = append(numbers, 1)
 		}
 		column := f.column
-		c := numberColumn(numbers, b.rows-int64(len(numbers)))
+		c := numberColumn(sorter.Sorted(numbers), b.rows-int64(len(numbers)))
 		c.Name, c.Feature = name(column), &column
 		out.Columns = append(out.Columns, c)
 	}
 	return out
 }
 
-func (s *sampledColumn) histogram(whole bool) (c Column) {
+func (s *sampledColumn) histogram(whole bool, sorter *radix.NumberSorter) (c Column) {
 	switch s.kind {
 	case "category":
 		return s.categories(whole)
@@ -192,7 +192,7 @@ func (s *sampledColumn) histogram(whole bool) (c Column) {
 			c.Median = new(s.seconds[len(s.seconds)/2])
 		}
 	default:
-		c = numberColumn(s.numbers, 0)
+		c = numberColumn(sorter.Sorted(s.numbers), 0)
 	}
 	c.Name, c.Vector, c.Type, c.Missing = s.name, s.vector, s.kind, s.missing
 	return c
@@ -214,28 +214,9 @@ func (s *sampledColumn) categories(whole bool) Column {
 	return c
 }
 
-// sortedNumbers is a few times faster than slices.Sort. A radix sort orders the numbers as float32, which leaves only
-// those to compare that round to the same.
-func sortedNumbers(numbers []float64) []float64 {
-	keys, sorted, first := make([]uint64, len(numbers)), make([]float64, len(numbers)), 0
-	for i, x := range numbers {
-		keys[i] = uint64(metric.OrderedBits(x, 32))<<32 | uint64(i)
-	}
-	new(radix.Sorter).Sort(keys, 32, 32)
-	for i, key := range keys {
-		sorted[i] = numbers[uint32(key)]
-		if i+1 == len(keys) || keys[i+1]>>32 != key>>32 {
-			slices.Sort(sorted[first : i+1])
-			first = i + 1
-		}
-	}
-	return sorted
-}
-
-// numberColumn bins numbers, together with a count of implicit zeros, at their deciles. A decile that is a frequent
+// numberColumn bins sorted numbers, together with a count of implicit zeros, at their deciles. A decile that is a frequent
 // value gets a bin of its own, so that a shift to either side of it shows.
 func numberColumn(numbers []float64, zeros int64) Column {
-	numbers = sortedNumbers(numbers)
 	c, n := Column{Type: "number"}, int64(len(numbers))+zeros
 	negative, _ := slices.BinarySearch(numbers, 0)
 	at := func(rank int64) float64 {
@@ -282,4 +263,12 @@ func (c *Column) binOf(x float64) (bin int) {
 		bin += above
 	}
 	return bin
+}
+
+// appendDoubling is append, which grows a long slice by only a quarter, and so would allocate five times its size.
+func appendDoubling(numbers []float64, x float64) []float64 {
+	if len(numbers) == cap(numbers) {
+		numbers = slices.Grow(numbers, len(numbers))
+	}
+	return append(numbers, x)
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+
+	"parley/internal/numeric/radix"
 )
 
 // psiOfIDs compares two samples of ids.
@@ -12,7 +14,7 @@ func psiOfIDs(rows int, before, now func() int) Score {
 	for range rows {
 		s.values.Add(fmt.Append(nil, before()), 1)
 	}
-	column := s.histogram(true)
+	column := s.histogram(true, new(radix.NumberSorter))
 	c := NewCounter(&Baseline{Columns: []Column{column}}, 0)
 	bins := make([]int64, len(column.Counts))
 	for range rows {

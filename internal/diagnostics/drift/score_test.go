@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+
+	"parley/internal/numeric/radix"
 )
 
 var sweep = flag.Bool("sweep", false, "measure false alarms and power over many sizes")
@@ -26,7 +28,7 @@ func (p population) column(rows int) Column {
 		s.kind = "category"
 		s.values.Add([]byte(strconv.Itoa(p.IntN(p.categories))), 1)
 	}
-	return s.histogram(true)
+	return s.histogram(true, new(radix.NumberSorter))
 }
 
 func (p population) count(c *Counter, column, rows int, shift float64) ColumnCounts {

@@ -7,11 +7,11 @@ package leakage
 
 import (
 	"cmp"
-	"maps"
 	"math"
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/numeric/radix"
 	"parley/internal/rows/batch"
 )
 
@@ -25,25 +25,36 @@ type Target struct {
 	screening       bool // errors are lower bounds of those on any superset of the rows
 }
 
+// largestCount returns how often the most frequent label occurs.
+func largestCount(labels []float64, classes int) (most int) {
+	if classes > 0 {
+		counts := make([]int, classes)
+		for _, y := range labels {
+			counts[int(y)]++
+		}
+		return slices.Max(counts)
+	}
+	sorted := new(radix.NumberSorter).Sorted(labels)
+	for i, y := range sorted {
+		if y == sorted[i-most] {
+			most++
+		}
+	}
+	return most
+}
+
 // newTarget takes numeric labels if classes is 0, and else class indexes. weights may be nil.
 func newTarget(labels []float64, weights []float32, classes int) *Target {
 	t := &Target{values: slices.Clone(labels), weights: make([]float64, len(labels)), classes: classes}
 	t.all = t.newSums()
-	most, inClass, counts := 0, make([]int, classes), map[float64]int{}
 	for i, y := range labels {
-		if classes > 0 {
-			inClass[int(y)]++
-		} else {
-			counts[y]++
-			t.values[i] -= labels[0]
+		if classes == 0 {
+			t.values[i] = y - labels[0]
 		}
 		t.weights[i] = batch.Weight(weights, i)
 		t.add(t.all, uint32(i), 1)
 	}
-	for _, count := range slices.AppendSeq(inClass, maps.Values(counts)) {
-		most = max(most, count)
-	}
-	t.others = len(labels) - most
+	t.others = len(labels) - largestCount(labels, classes)
 	return t
 }
 
@@ -160,18 +171,24 @@ func (t *Target) byIntervals(index []uint32, values []float32) (wrong float64) {
 
 // byThreshold returns the least error of any threshold on a column. zeros are the rows without a value.
 func (t *Target) byThreshold(index []uint32, values []float32, zeros labelSums) float64 {
-	type point struct{ x, first, second float64 }
-	points := append(make([]point, 0, len(index)+1), point{0, zeros[0], zeros[1]})
-	for i, row := range index {
-		w, y := t.weights[row], t.values[row]
-		points = append(points, point{float64(values[i]), w * (1 - y), w * y})
+	// A key has a value in its upper half, and its position in the lower. The last position stands for the zeros.
+	keys := make([]uint64, 0, len(values)+1)
+	for i, x := range values {
+		keys = append(keys, uint64(radix.Key(float64(x)))<<32|uint64(i))
 	}
-	slices.SortFunc(points, func(a, b point) int { return cmp.Compare(a.x, b.x) })
+	keys = append(keys, uint64(radix.Key(0))<<32|uint64(len(values)))
+	new(radix.Sorter).Sort(keys, 32, 32)
 	least, first, second := math.Inf(1), 0.0, 0.0
-	for i, p := range points[:len(points)-1] {
-		first += p.first
-		second += p.second
-		if p.x < points[i+1].x {
+	for i, key := range keys[:len(values)] {
+		if at := int(uint32(key)); at == len(values) {
+			first += zeros[0]
+			second += zeros[1]
+		} else {
+			w, y := t.weights[index[at]], t.values[index[at]]
+			first += float64(w * (1 - y))
+			second += float64(w * y)
+		}
+		if key>>32 < keys[i+1]>>32 {
 			least = min(least, min(first, second)+min(t.all[0]-first, t.all[1]-second))
 		}
 	}

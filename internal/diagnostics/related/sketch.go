@@ -3,6 +3,9 @@ package related
 import (
 	"math"
 	"slices"
+
+	"parley/internal/linalg/buffer"
+	"parley/internal/numeric/radix"
 )
 
 // Sketch recognizes some of the rows of a sample. It keeps their smallest hashes, so any other sample can be compared
@@ -21,15 +24,20 @@ func NewSketch(rows []uint32) *Sketch {
 	if len(rows) == 0 {
 		return nil
 	}
-	g, s := GroupBy(rows), new(Sketch)
-	for i, first := range g.first {
-		s.Hashes = append(s.Hashes, rows[first])
-		if g.sizes[i] > 1 {
-			s.Chance += float64(g.sizes[i])
+	hashes := buffer.Map(rows, func(hash uint32) uint64 { return uint64(hash) })
+	new(radix.Sorter).Sort(hashes, 0, 32)
+	s := new(Sketch)
+	repeated := 0
+	for i, hash := range hashes {
+		isFirst := i == 0 || hashes[i-1] != hash
+		if isFirst && len(s.Hashes) < sketchHashes {
+			s.Hashes = append(s.Hashes, uint32(hash))
+		}
+		if !isFirst || i+1 < len(hashes) && hashes[i+1] == hash {
+			repeated++
 		}
 	}
-	slices.Sort(s.Hashes)
-	s.Hashes, s.Chance = s.Hashes[:min(sketchHashes, len(s.Hashes))], s.Chance/float64(len(rows))
+	s.Chance = float64(repeated) / float64(len(rows))
 	return s
 }
 

@@ -1,7 +1,6 @@
 package metric
 
 import (
-	"math"
 	"math/big"
 	"math/bits"
 	"slices"
@@ -21,9 +20,7 @@ type Histogram struct {
 
 // OrderedBits maps a score to an integer of the given number of bits, in order.
 func OrderedBits(score float64, keep int) uint32 {
-	b := math.Float32bits(float32(score) + 0) // -0 is 0
-	// This flips the sign bit of positive numbers, and all bits of negative ones.
-	return (b ^ (uint32(int32(b)>>31) | 1<<31)) >> (32 - keep)
+	return radix.Key(score) >> (32 - keep)
 }
 
 // newHistogram radix-sorts keys that have the score in the high bits, and the class in the lowest.

@@ -80,15 +80,6 @@ func (o *Objective) Derive(gradients, hessians, margins []float64, labels, weigh
 	return sum
 }
 
-// Hessian returns the Hessian of a row, as Derivatives does.
-func Hessian(f Function, margin float64, label float32) float64 {
-	if _, ok := f.(logistic); ok { // the loss would take a logarithm
-		return bernoulliVariance(linalg.Sigmoid(margin))
-	}
-	_, _, hessian := f.Derivatives(margin, label)
-	return hessian
-}
-
 // DeriveAll sets the unweighted losses and Hessians of rows, and replaces their margins by the gradients. It may round
 // differently from Derivatives.
 func DeriveAll(f Function, losses, margins, hessians []float64, labels []float32) {

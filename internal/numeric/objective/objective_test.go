@@ -163,7 +163,10 @@ func testFunction(t *testing.T, o *Objective, name string) {
 // testPoint compares every method that has a derivative with the loss, gradient and Hessian in want.
 func testPoint(t *testing.T, o *Objective, at float64, y float32, want []float64) {
 	loss, gradient := o.Gradient(at, y)
-	expect(t, "Gradient, Hessian", want, loss, gradient, Hessian(o.Function, at, y))
+	expect(t, "Gradient", want[:2], loss, gradient)
+	all := []float64{0, at, 0}
+	DeriveAll(o.Function, all[:1], all[1:2], all[2:], []float32{y})
+	expect(t, "DeriveAll", want, all...)
 	gradients, hessians := make([]float64, 2), make([]float64, 2)
 	sum := o.Derive(gradients, hessians, []float64{at, at}, []float32{y, y}, []float32{1, 2})
 	expect(t, "Derive", want, sum/3, gradients[1]/2, hessians[1]/2)
@@ -173,7 +176,9 @@ func testPoint(t *testing.T, o *Objective, at float64, y float32, want []float64
 	if f, ok := o.Function.(Family); ok {
 		_, gradient, hessian := f.HalfDeviance(at, y)
 		expect(t, "HalfDeviance", want[1:], gradient, hessian)
-		h1, h2 := Hessian(o.Function, at, 1), Hessian(o.Function, at, 2) // it is linear in the label, so its mean is that at the mean label
+		// The Hessian is linear in the label, so its mean is that at the mean label.
+		_, _, h1 := o.Derivatives(at, 1)
+		_, _, h2 := o.Derivatives(at, 2)
 		expect(t, "Information", []float64{h1 + (h2-h1)*(o.Link.Inverse(at)-1)}, f.Information(at))
 	}
 	if f, ok := o.Function.(Bounded); ok { // the bounds touch the loss at the opposite margin too

@@ -120,11 +120,24 @@ func (s *Sample) Used() []uint32 {
 
 // Places returns the position in Used of each nonzero's column, or len(Used()) for a column beyond the model's.
 func (s *Sample) Places() []uint32 {
-	s.Used()
+	// If the rows have all of the model's columns and no others, as those of a dense matrix do, nothing moves.
+	if used := s.Used(); int64(len(used)) == s.Columns && s.staysWithinColumns() {
+		return s.Rows.Columns
+	}
 	if s.places == nil {
 		s.places = s.index.Of(make([]uint32, 0, len(s.Rows.Columns)), s.Rows.Columns)
 	}
 	return s.places
+}
+
+// staysWithinColumns reports whether no row has a column beyond the model's.
+func (s *Sample) staysWithinColumns() bool {
+	for _, end := range s.Rows.Offsets {
+		if end > 0 && int64(s.Rows.Columns[end-1]) >= s.Columns {
+			return false
+		}
+	}
+	return true
 }
 
 // Counts returns the number of rows that have each column of Used.

@@ -127,12 +127,21 @@ func (c *CSR) Add(rows *CSR, keep func(i int) bool) {
 	c.Weights = join(c.Weights, c.Rows(), rows.Weights, rows.Rows())
 	c.Exposure = join(c.Exposure, c.Rows(), rows.Exposure, rows.Rows())
 	c.Labels, c.Folds = append(c.Labels, rows.Labels...), append(c.Folds, rows.Folds...)
-	for i := range rows.Rows() {
-		if lo, hi := rows.Offsets[i], rows.Offsets[i+1]; keep(i) {
-			c.Columns, c.Values = append(c.Columns, rows.Columns[lo:hi]...), append(c.Values, rows.Values[lo:hi]...)
-		}
-		c.Offsets = append(c.Offsets, uint32(len(c.Columns)))
+	// The nonzeros of consecutive kept rows, from lo to hi, are copied at once.
+	var lo, hi uint32
+	copyKept := func() {
+		c.Columns = append(c.Columns, rows.Columns[lo:hi]...)
+		c.Values = append(c.Values, rows.Values[lo:hi]...)
 	}
+	for i := range rows.Rows() {
+		if !keep(i) {
+			copyKept()
+			lo = rows.Offsets[i+1]
+		}
+		hi = rows.Offsets[i+1]
+		c.Offsets = append(c.Offsets, uint32(len(c.Columns))+hi-lo)
+	}
+	copyKept()
 }
 
 // Transposed returns the nonzeros by column, of which there are d, and by row within each: those
