@@ -40,6 +40,7 @@ type call struct {
 	misplaced   error          // about a parameter that is not where it would take effect
 	warnings    []string       // about the unknown names in the request
 	mistakes    []string       // the warnings that suggest a correction; the response body repeats them
+	unseen      unseenColumns
 	contentType []string
 	inferenceID string // the id in a body of the Open Inference Protocol
 
@@ -101,6 +102,7 @@ func (s *Server) predictWith(w http.ResponseWriter, q *http.Request, m *servedMo
 		c.reportWarnings(w, began)
 		parts[len(parts)-1] = c.withMistakes(parts[len(parts)-1])
 	}
+	c.unseen.report(w)
 	send(w, http.StatusOK, c.contentType, parts...)
 	if !s.shadow(c) {
 		c.release()
@@ -220,6 +222,7 @@ func (c *call) run(each func(*call, *batch.CSR) error, live bool) error {
 	if live {
 		role = c.model.live
 		c.model.metrics.countUnseen(c.sink.Rows.Unseen())
+		c.unseen.note(c.sink.Rows.Unseen())
 	}
 	c.sink.Rows.CountLacking(role.metrics.countLacking)
 	return nil

@@ -44,7 +44,23 @@ async function ask(path, body) {
   $("enter").hidden = response.status !== 401;
   const answer = JSON.parse(await response.text(), body?.signature_name === "similar" ? keepDigits : undefined);
   if (!response.ok) throw new Error(answer.error);
-  return answer;
+  return { ...answer, headers: response.headers };
+}
+
+// unseenIn says which fields of a row the model was not trained on, according to the headers of its answer.
+function unseenIn(headers, row, task) {
+  const fields = (header) => (headers.get(header)?.split(", ") ?? []).map(decodeURIComponent);
+  const subject = (name) => {
+    if (Array.isArray(row[name])) return `some of the ${name}`;
+    return row[name] ? `${name} "${row[name]}"` : `an empty ${name}`;
+  };
+  const unknown = fields("Parley-Unseen").map(subject);
+  const effect = task.signature === "recommendations"
+    ? "It ignores what it does not know, and lists the most popular items if nothing is left."
+    : "The answer is that for an unknown category.";
+  const sentences = unknown.length ? [`The model does not know ${unknown.join(", ")}: check the spelling. ${effect}`] : [];
+  const far = fields("Parley-Out-Of-Range").map((name) => `The training data had nothing near ${subject(name)}.`);
+  return [...sentences, ...far].join(" ");
 }
 
 // handle returns a listener that shows what goes wrong in an action.
@@ -186,13 +202,19 @@ async function predict() {
   const task = taskOf(model);
   const instances = [readRow(model)];
   const filter = $("where").value.trim() ? { where: $("where").value } : {};
-  const answerOf = async (signature_name) => (await ask(path, { instances, signature_name, params: { top: 15, ...filter } })).predictions[0];
+  const params = { top: 15, ...filter };
+  const answerOf = async (signature_name) => {
+    const { predictions, headers } = await ask(path, { instances, signature_name, params });
+    say("unseen", unseenIn(headers, instances[0], task));
+    return predictions[0];
+  };
   describe(model);
   await task.show(model, answerOf);
   say("heading", task.heading);
   $("contributions").hidden = task.show !== showPrediction;
   const token = $("token").value ? ` -H "Authorization: Bearer $TOKEN"` : "";
-  const body = task.signature === "similar" ? { instances, params: { similar: true, ...filter } } : { instances };
+  const listed = { similar: { params: { similar: true, ...params } }, recommendations: { params } };
+  const body = { instances, ...listed[task.signature] };
   say("command", `curl ${new URL(path, location)}${token} -d '${JSON.stringify(body).replaceAll("'", "'\\''")}'`);
   $("result").hidden = false;
   $("result").scrollIntoView({ block: "nearest" });

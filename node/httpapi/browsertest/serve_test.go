@@ -47,7 +47,7 @@ func withoutTLS(t *testing.T, address, caFile string) string {
 func TestServe(t *testing.T) {
 	needBrowser(t)
 	binary, dir := build(t), t.TempDir()
-	c := exec.Command(binary, "serve", "homes", "cities", "news", "--http", "127.0.0.1:0", "--secure", "--data-dir", dir)
+	c := exec.Command(binary, "serve", "homes", "cities", "news", "films", "--http", "127.0.0.1:0", "--secure", "--data-dir", dir)
 	c.Dir = "../../../model/testdata"
 	server := startProcess(t, c)
 	front := withoutTLS(t, server.HTTP, filepath.Join(dir, "security", "ca.crt"))
@@ -58,7 +58,12 @@ func TestServe(t *testing.T) {
 	b.try("homes") // the example row
 	b.until(`!result.hidden && /\d/.test(answer.textContent)`)
 	b.try("homes", "100", "Oslo")
-	b.until(`answer.textContent === "430" && effects.textContent.includes("city=Oslo")`)
+	b.until(`answer.textContent === "430" && effects.textContent.includes("city=Oslo") && unseen.hidden`)
+	b.try("homes", "100", "oslo")
+	b.until(`!result.hidden && !unseen.hidden && unseen.textContent.includes('does not know city "oslo"')`)
+	b.try("films", "07")
+	b.until(`unseen.textContent.includes('viewer "07"') && unseen.textContent.includes("most popular")`)
+	b.looks("serve-unseen")
 	b.try("homes", "<b>big</b>")
 	b.until(`result.hidden && failure.textContent.includes('size "<b>big</b>" is not a number')`)
 	b.try("news", "a rocket to the moon")
