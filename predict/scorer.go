@@ -171,7 +171,7 @@ func (s *Scorer) ScoreContext(ctx context.Context, dst *Scores, rows *batch.CSR,
 	if s.Output == Named {
 		return s.scoreNamed(ctx, dst, rows)
 	}
-	return s.parameters.with(s.centers.Apply(rows), func(rows *batch.CSR, weights []float32) { s.score(dst, rows, weights, probabilities) })
+	return s.parameters.with(s.centers.ApplyIn(&dst.centered, rows), func(rows *batch.CSR, weights []float32) { s.score(dst, rows, weights, probabilities) })
 }
 
 func (s *Scorer) score(dst *Scores, rows *batch.CSR, weights []float32, probabilities bool) {
@@ -198,7 +198,7 @@ func (s *Scorer) score(dst *Scores, rows *batch.CSR, weights []float32, probabil
 // chooses each row's class, so AppendText is the only way to write them.
 func (s *Scorer) ScoreProbabilities(dst *Scores, rows *batch.CSR) error {
 	s.reset(dst, rows)
-	return s.parameters.with(s.centers.Apply(rows), func(rows *batch.CSR, weights []float32) {
+	return s.parameters.with(s.centers.ApplyIn(&dst.centered, rows), func(rows *batch.CSR, weights []float32) {
 		dst.Probabilities = s.classifier.Probabilities(dst.Probabilities, rows, weights)
 	})
 }
@@ -208,6 +208,6 @@ func (s *Scorer) reset(dst *Scores, rows *batch.CSR) {
 	*dst = Scores{Numbers: dst.Numbers[:0], Classes: dst.Classes[:0], Vectors: dst.Vectors[:0], Probabilities: dst.Probabilities[:0],
 		Rows: rows.Rows(), output: s.Output, threshold: s.Threshold, offset: s.Stored.LabelOffset, names: s.Classes, quoted: s.quoted,
 		quotedNames: s.quotedNames, calibration: s.Stored.Intervals, horizons: dst.horizons[:0],
-		outputs: s.Outputs, quotedOutputs: s.quotedOutputs}
+		centered: dst.centered, outputs: s.Outputs, quotedOutputs: s.quotedOutputs}
 	dst.setHorizons(rows)
 }

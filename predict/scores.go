@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"parley/internal/numeric/conformal"
+	"parley/internal/rows/batch"
 	"parley/internal/usermodel"
 )
 
@@ -24,6 +25,7 @@ type Scores struct {
 	// and objects. Score resets it.
 	Interval float64
 
+	centered      batch.RowBuffer // the rows, if the model subtracts centers from them
 	calibration   *conformal.Calibration
 	horizons      []float64 // of each row, if the calibration has a backtest
 	output        OutputKind

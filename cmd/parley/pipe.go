@@ -10,6 +10,8 @@ import (
 	"os"
 	"os/signal"
 	"strconv"
+	"sync"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -26,8 +28,8 @@ import (
 
 // pipeCommand is the process that keeps the models of the Python package loaded. Its protocol is private to
 // python/parley/_predictor.py, which is installed with this binary. Requests and responses are lines of JSON on the
-// standard streams. Their arrays are in a file in memory that both processes have open, one after the other from its
-// beginning.
+// standard streams. Their arrays are in a file that both processes have open. Those of a request are used where they
+// are, and those of the response then replace them, one after the other.
 func pipeCommand() *cobra.Command {
 	c := &cobra.Command{Use: "pipe DESCRIPTOR", Short: "Answer prediction requests of the Python package", Hidden: true,
 		Args: cobra.ExactArgs(1)}
@@ -51,6 +53,7 @@ func pipeCommand() *cobra.Command {
 type pipeRequest struct {
 	scoring.Options
 	Parts    []pipePart
+	FileSize int           // of the file with the arrays, which never shrinks
 	Rows     int64         // of the whole input
 	Notes    offline.Notes // those of the last response for this input
 	Model    int           // the client's number for the model
@@ -61,11 +64,11 @@ type pipeRequest struct {
 
 // pipePart describes some rows of a request.
 type pipePart struct {
-	// Form is "table" for an Arrow stream, "dense" for the float32 values of a matrix, and "sparse" for the offsets,
-	// columns and values of a batch.CSR.
-	Form  string
-	Rows  int
-	Bytes []int // the size of each array
+	// Form is "table" for an Arrow stream, "rows" or "columns" for the float32 values of a matrix in that order, and
+	// "sparse" for the offsets, columns and values of a batch.CSR.
+	Form   string
+	Rows   int
+	Arrays [][2]int // where each begins and ends in the file
 }
 
 // pipeResponse comes with the matrix of scoring.NumberScorer for each part, or with the offsets, the columns and the
@@ -82,21 +85,36 @@ type pipe struct {
 	in     *bufio.Reader
 	out    *json.Encoder
 	arrays *os.File
+	mapped []byte             // of arrays
 	models map[int]*pipeModel // by their numbers
 	slots  []pipeSlot         // one for each part of a request
 }
 
 type pipeModel struct {
 	*predict.Model
-	readers []inmemory.Reader // one for each part of a request
+	workers sync.Pool // of *pipeWorker
 }
 
-// pipeSlot is the reusable memory for a part of a request.
-type pipeSlot struct {
-	input  [][]byte
-	output [][]byte
+// pipeWorker is the reusable memory for scoring. Parts share it, so that it stays in the processor's cache.
+type pipeWorker struct {
+	reader inmemory.Reader
 	scorer scoring.NumberScorer
-	notes  offline.Notes
+}
+
+// pipeSlot has the arrays and the results of a part of a request.
+type pipeSlot struct {
+	input    [][]byte
+	numbers  []float64
+	features batch.CSR
+	notes    offline.Notes
+}
+
+// output returns the arrays of the response.
+func (s *pipeSlot) output(r *pipeRequest) [][]byte {
+	if f := &s.features; r.Features {
+		return [][]byte{buffer.View[byte](f.Offsets), buffer.View[byte](f.Columns), buffer.View[byte](f.Values)}
+	}
+	return [][]byte{buffer.View[byte](s.numbers)}
 }
 
 // serve answers requests until the input ends, or a model cannot be loaded.
@@ -115,7 +133,7 @@ func (p *pipe) serve() error {
 		if err != nil {
 			return err
 		}
-		if err := p.write(m.answer(r, p.slots)); err != nil {
+		if err := p.write(r, m.answer(r, p.slots)); err != nil {
 			return err
 		}
 	}
@@ -131,19 +149,26 @@ func (p *pipe) read() (*pipeRequest, error) {
 	if err := json.Unmarshal(line, r); err != nil {
 		return nil, err
 	}
+	if err := p.remap(r.FileSize); err != nil {
+		return nil, err
+	}
 	p.slots = buffer.Resize(p.slots, len(r.Parts))
-	arrays := io.NewSectionReader(p.arrays, 0, math.MaxInt64)
 	for i, part := range r.Parts {
-		input := buffer.Resize(p.slots[i].input, len(part.Bytes))
-		p.slots[i].input = input
-		for k, size := range part.Bytes {
-			input[k] = buffer.Resize(input[k], size)
-			if _, err := io.ReadFull(arrays, input[k]); err != nil {
-				return nil, err
-			}
-		}
+		p.slots[i].input = buffer.Map(part.Arrays, func(at [2]int) []byte { return p.mapped[at[0]:at[1]:at[1]] })
 	}
 	return r, nil
+}
+
+// remap maps the file of the arrays anew if it has grown.
+func (p *pipe) remap(size int) (err error) {
+	if size <= len(p.mapped) {
+		return nil
+	}
+	if p.mapped != nil {
+		_ = syscall.Munmap(p.mapped) // it cannot fail for a valid mapping
+	}
+	p.mapped, err = syscall.Mmap(int(p.arrays.Fd()), 0, size, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED)
+	return err
 }
 
 // model returns the model of a request, and releases those that the client no longer has.
@@ -159,16 +184,17 @@ func (p *pipe) model(r *pipeRequest) (*pipeModel, error) {
 		if err != nil {
 			return nil, err
 		}
-		p.models[r.Model] = &pipeModel{Model: m}
+		newWorker := func() any { return &pipeWorker{reader: inmemory.Reader{Transform: m.Transform()}} }
+		p.models[r.Model] = &pipeModel{m, sync.Pool{New: newWorker}}
 	}
 	return p.models[r.Model], nil
 }
 
 // write sends a response, and the output of the slots unless that is nil.
-func (p *pipe) write(response *pipeResponse) error {
+func (p *pipe) write(r *pipeRequest, response *pipeResponse) error {
 	arrays := io.NewOffsetWriter(p.arrays, 0)
 	for i := 0; response != nil && i < len(p.slots); i++ {
-		for _, array := range p.slots[i].output {
+		for _, array := range p.slots[i].output(r) {
 			if _, err := arrays.Write(array); err != nil {
 				return err
 			}
@@ -182,16 +208,15 @@ func (m *pipeModel) answer(r *pipeRequest, slots []pipeSlot) *pipeResponse {
 	if m.Output == predict.Named { // only the ordinary command has the consent to run a model's code
 		return nil
 	}
-	m.readers = buffer.Resize(m.readers, len(slots))
 	errs := make([]error, len(slots))
-	parallel.Do(len(slots), math.MaxInt32, func(i int) { errs[i] = m.score(r, i, &slots[i]) })
+	parallel.Do(len(slots), math.MaxInt32, func(i int) { errs[i] = m.score(r, r.Parts[i], &slots[i]) })
 	if errors.Join(errs...) != nil {
 		return nil
 	}
 	response := &pipeResponse{Notes: r.Notes}
 	for i := range slots {
 		response.Notes.Add(slots[i].notes)
-		for _, array := range slots[i].output {
+		for _, array := range slots[i].output(r) {
 			response.Bytes = append(response.Bytes, len(array))
 		}
 	}
@@ -199,34 +224,36 @@ func (m *pipeModel) answer(r *pipeRequest, slots []pipeSlot) *pipeResponse {
 	return response
 }
 
-// score sets the output and the notes of the slot of a part.
-func (m *pipeModel) score(r *pipeRequest, part int, slot *pipeSlot) error {
-	m.readers[part].Transform = m.Transform()
-	features, err := r.Parts[part].features(&m.readers[part], slot.input)
-	if err != nil {
+// score sets the results in the slot of a part.
+func (m *pipeModel) score(r *pipeRequest, part pipePart, slot *pipeSlot) error {
+	w := m.workers.Get().(*pipeWorker)
+	defer m.workers.Put(w)
+	slot.numbers = slot.numbers[:0]
+	slot.features.Reset()
+	slot.notes = offline.Notes{}
+	return part.read(&w.reader, slot.input, func(features *batch.CSR) (err error) {
+		if r.Features {
+			slot.features.Add(features, func(int) bool { return true })
+			return nil
+		}
+		b := &datashard.Batch{Features: *features}
+		notes := offline.NotesOf(m.Stored, m.Transform(), b)
+		slot.numbers, err = w.scorer.Append(slot.numbers, m.Model, b, &notes, r.Options)
+		slot.notes.Add(notes)
 		return err
-	}
-	if f := features; r.Features {
-		slot.output = [][]byte{buffer.View[byte](f.Offsets), buffer.View[byte](f.Columns), buffer.View[byte](f.Values)}
-		slot.notes = offline.Notes{}
-		return nil
-	}
-	b := &datashard.Batch{Features: *features}
-	slot.notes = offline.NotesOf(m.Stored, m.Transform(), b)
-	numbers, err := slot.scorer.Score(m.Model, b, &slot.notes, r.Options)
-	slot.output = [][]byte{buffer.View[byte](numbers)}
-	return err
+	})
 }
 
-// features returns the features of the part, which has these arrays.
-func (p pipePart) features(reader *inmemory.Reader, arrays [][]byte) (*batch.CSR, error) {
+// read visits the features of the part, which has these arrays.
+func (p pipePart) read(reader *inmemory.Reader, arrays [][]byte, visit inmemory.Visitor) error {
 	switch {
 	case p.Form == "table" && len(arrays) == 1:
-		return reader.ReadTable(arrays[0], p.Rows)
-	case p.Form == "dense" && len(arrays) == 1:
-		return reader.ReadDense(buffer.View[float32](arrays[0]), p.Rows)
+		return reader.ReadTable(arrays[0], p.Rows, visit)
+	case (p.Form == "rows" || p.Form == "columns") && len(arrays) == 1:
+		return reader.ReadDense(buffer.View[float32](arrays[0]), p.Rows, p.Form == "columns", visit)
 	case p.Form == "sparse" && len(arrays) == 3:
-		return reader.ReadSparse(buffer.View[uint32](arrays[0]), buffer.View[uint32](arrays[1]), buffer.View[float32](arrays[2]))
+		offsets, columns := buffer.View[uint32](arrays[0]), buffer.View[uint32](arrays[1])
+		return reader.ReadSparse(offsets, columns, buffer.View[float32](arrays[2]), visit)
 	}
-	return nil, fmt.Errorf("a part of the form %q with %d arrays", p.Form, len(arrays))
+	return fmt.Errorf("a part of the form %q with %d arrays", p.Form, len(arrays))
 }

@@ -6,43 +6,59 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
+	"parley/internal/linalg/gemm"
+	"parley/internal/plan"
 	"parley/internal/rows/batch"
 	"parley/internal/rows/table"
 )
 
-// ReadDense returns the features of a matrix of so many rows, which are stored one after the other. The caller has
-// checked that the values are finite.
-func (r *Reader) ReadDense(values []float32, rows int) (*batch.CSR, error) {
+// ReadDense reads a matrix of so many rows. They are stored one after the other, or with byColumns its columns are.
+func (r *Reader) ReadDense(values []float32, rows int, byColumns bool, visit Visitor) error {
 	if rows <= 0 || len(values) == 0 || len(values)%rows != 0 {
-		return nil, errNeedsLoader
+		return errNeedsLoader
 	}
-	r.features.Reset()
-	r.features.Reserve(rows, len(values))
-	for row := range slices.Chunk(values, len(values)/rows) {
-		r.features.AppendDense(row)
+	width := len(values) / rows
+	for first := 0; first < rows; first += blockRows(width) {
+		n := min(blockRows(width), rows-first)
+		block := values[first*width:][:n*width]
+		if byColumns {
+			r.matrix = buffer.Resize(r.matrix, n*width)
+			block = r.matrix
+			gemm.Transpose(block, width, values[first:], rows, width, n)
+		}
+		r.features.Reset()
+		r.features.Reserve(n, n*linalg.Padded(width))
+		for row := range slices.Chunk(block, width) {
+			r.features.AppendDense(row)
+		}
+		if err := r.applyToMatrix(&r.features, visit); err != nil {
+			return err
+		}
 	}
-	return r.applyToMatrix(&r.features)
+	return nil
 }
 
-// ReadSparse returns the features of a matrix in compressed sparse row form, whose memory it changes and shares. The
-// caller has checked that the values are finite.
-func (r *Reader) ReadSparse(offsets, columns []uint32, values []float32) (*batch.CSR, error) {
+// ReadSparse reads a matrix in compressed sparse row form, as one block. It changes its memory.
+func (r *Reader) ReadSparse(offsets, columns []uint32, values []float32, visit Visitor) error {
 	if len(offsets) == 0 || offsets[0] != 0 || !slices.IsSorted(offsets) || len(columns) != len(values) ||
 		int(offsets[len(offsets)-1]) != len(values) {
-		return nil, errNeedsLoader
+		return errNeedsLoader
 	}
 	for i := range len(offsets) - 1 {
 		if !linalg.Ascending(columns[offsets[i]:offsets[i+1]]) {
-			return nil, errNeedsLoader
+			return errNeedsLoader
 		}
 	}
-	return r.applyToMatrix(&batch.CSR{Offsets: offsets, Columns: columns, Values: values})
+	return r.applyToMatrix(&batch.CSR{Offsets: offsets, Columns: columns, Values: values}, visit)
 }
 
-// applyToMatrix gives labels of 0 to the rows of a matrix, and turns them into features in place.
-func (r *Reader) applyToMatrix(rows *batch.CSR) (*batch.CSR, error) {
+// applyToMatrix gives labels of 0 to the rows of a matrix, turns them into features in place, and visits these.
+func (r *Reader) applyToMatrix(rows *batch.CSR, visit Visitor) error {
+	if !areUsable(rows.Values) {
+		return errNeedsLoader
+	}
 	if err := r.bind(columnar.Schema{Sparse: true}); err != nil {
-		return nil, err
+		return err
 	}
 	r.features.Labels = buffer.Resize(r.features.Labels, len(rows.Offsets)-1)
 	rows.Labels = r.features.Labels
@@ -52,7 +68,13 @@ func (r *Reader) applyToMatrix(rows *batch.CSR) (*batch.CSR, error) {
 		r.applier.ApplySparse(rows, &bad)
 	}
 	if len(bad) > 0 {
-		return nil, errNeedsLoader
+		return errNeedsLoader
 	}
-	return rows, nil
+	return visit(rows)
+}
+
+// areUsable reports whether no value is NaN or absurd. The sum of their squares usually shows that, and is faster.
+func areUsable(values []float32) bool {
+	isAbsurd := func(x float32) bool { return !(-plan.AbsurdValue < x && x < plan.AbsurdValue) }
+	return linalg.SumSquares(values) < plan.AbsurdValue*plan.AbsurdValue/2 || !slices.ContainsFunc(values, isAbsurd)
 }

@@ -3,6 +3,9 @@ package feature
 import (
 	"slices"
 
+	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
+	"parley/internal/linalg/gemm"
 	"parley/internal/rows/batch"
 	"parley/internal/rows/coded"
 )
@@ -19,6 +22,10 @@ type slotMatrix struct {
 	rows, stride int
 	columns      []uint32  // indexed by slot*stride + row
 	values       []float32 // likewise; 1 unless a feature sets them
+	// tileColumns and tileValues have tileRows rows of both arrays, each with its slots side by side, and padded with
+	// noColumn. They are nil before the first transposeTile.
+	tileColumns []uint32
+	tileValues  []float32
 }
 
 func (m *slotMatrix) layOut(features []State) {
@@ -48,6 +55,25 @@ func (m *slotMatrix) slot(s int) (columns []uint32, values []float32) {
 	return m.columns[s*m.stride:][:m.rows], m.values[s*m.stride:][:m.rows]
 }
 
+// transposeTile makes the tile of the rows from first on.
+func (m *slotMatrix) transposeTile(first int) {
+	width, rows := linalg.Padded(m.slots), min(tileRows, m.rows-first)
+	if m.tileColumns == nil {
+		m.tileColumns = slices.Repeat([]uint32{noColumn}, tileRows*width)
+		m.tileValues = make([]float32, tileRows*width)
+	}
+	columns := buffer.View[float32](m.columns[first:])
+	gemm.Transpose(buffer.View[float32](m.tileColumns), width, columns, m.stride, m.slots, rows)
+	gemm.Transpose(m.tileValues, width, m.values[first:], m.stride, m.slots, rows)
+}
+
+// copyTileRow is copyRow for a row of the last tile. There must be room for linalg.Padded(m.slots) nonzeros.
+func (m *slotMatrix) copyTileRow(columns []uint32, values []float32, row int) int {
+	width := linalg.Padded(m.slots)
+	at := row % tileRows * width
+	return linalg.Compact(columns, values, m.tileColumns[at:at+width], m.tileValues[at:at+width])
+}
+
 // copyRow writes the nonzeros of a row in the order of the slots, and returns their number. There must be
 // room for one of each slot.
 func (m *slotMatrix) copyRow(columns []uint32, values []float32, row int) (n int) {
@@ -66,10 +92,14 @@ func (a *Applier) assemble(dst *batch.CSR, in *Parser) {
 	if len(dst.Offsets) == 0 {
 		dst.Offsets = append(dst.Offsets, 0)
 	}
-	tiled := a.tiles != nil && in.Batch.Rows >= tileRows/4
+	tiled := hasTileKernels() && in.Batch.Rows >= tileRows/4 && a.slots.slots > 0
 	for row, bad := range in.Bad {
-		if tiled && row%tileRows == 0 {
+		switch {
+		case !tiled || row%tileRows > 0:
+		case a.tiles != nil:
 			a.tiles.sort(&a.slots, row)
+		default:
+			a.slots.transposeTile(row)
 		}
 		if !bad {
 			a.appendRow(dst, in, row, tiled)
@@ -83,15 +113,18 @@ func (a *Applier) assemble(dst *batch.CSR, in *Parser) {
 
 func (a *Applier) appendRow(dst *batch.CSR, in *Parser, row int, tiled bool) {
 	m, begin := &a.slots, len(dst.Columns)
-	if room := min(cap(dst.Columns), cap(dst.Values)) - begin; room < m.slots {
-		dst.Columns, dst.Values = slices.Grow(dst.Columns, m.slots), slices.Grow(dst.Values, m.slots)
+	room := linalg.Padded(m.slots)
+	if min(cap(dst.Columns), cap(dst.Values))-begin < room {
+		dst.Columns, dst.Values = slices.Grow(dst.Columns, room), slices.Grow(dst.Values, room)
 	}
-	columns, values := dst.Columns[begin:begin+m.slots], dst.Values[begin:begin+m.slots]
+	columns, values := dst.Columns[begin:begin+room], dst.Values[begin:begin+room]
 	n, sorted := 0, false
-	if tiled {
-		n, sorted = a.tiles.copyRow(m, columns, values, row)
+	if tiled && a.tiles != nil {
+		n, sorted = a.tiles.copyRow(m, columns[:m.slots], values, row)
 	}
-	if !sorted {
+	if tiled && a.tiles == nil {
+		n = m.copyTileRow(columns, values, row)
+	} else if !sorted {
 		n = m.copyRow(columns, values, row)
 	}
 	dst.Columns, dst.Values = dst.Columns[:begin+n], dst.Values[:begin+n]

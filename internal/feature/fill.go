@@ -92,22 +92,9 @@ func (b *State) fillOrdinary(f *Feature, prepared []float64, column uint32, colu
 	if !ok {
 		return false
 	}
-	mean := math.Float32bits(float32(b.mean(f)))
 	columns, values = columns[:len(prepared)], values[:len(prepared)]
 	linalg.Standardize(values, prepared, center, scale)
-	bits := buffer.View[uint32](values)
-	var largest uint32
-	for row, v := range bits {
-		// These masks take no comparisons, whose results would each wait for the one before.
-		const infinity = 0xFF << 24 // without the sign
-		isNaN := uint32((infinity - int64(v<<1)) >> 63)
-		v ^= (v ^ mean) & isNaN
-		isZero := uint32((int64(v<<1) - 1) >> 63)
-		columns[row] = column | isZero // which is noColumn for a zero
-		bits[row] = v
-		largest = max(largest, v<<1)
-	}
-	return largest>>1 < math.Float32bits(math.MaxFloat32)
+	return linalg.MarkZeros(columns, values, column, float32(b.mean(f))) < math.MaxFloat32
 }
 
 // ordinaryScaling returns what a numeric feature subtracts from a number and divides it by. ok says that it does no

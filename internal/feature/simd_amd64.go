@@ -31,7 +31,7 @@ func (n *NumericCells) parseWide(c *table.Column) {
 	}
 }
 
-func canSortWide() bool { return useSIMD }
+func hasTileKernels() bool { return useSIMD }
 
 // sort sorts the tile that begins at a row. The keys of rows beyond the batch are undefined.
 func (s *tileSorter) sort(m *slotMatrix, first int) {

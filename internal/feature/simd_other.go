@@ -8,6 +8,6 @@ func (murmurPrefix) hashWide([]uint32, *table.Column, uint32) int { return 0 }
 
 func (*NumericCells) parseWide(*table.Column) {}
 
-func canSortWide() bool { return false }
+func hasTileKernels() bool { return false }
 
 func (*tileSorter) sort(*slotMatrix, int) {}

@@ -20,7 +20,7 @@ type tileSorter struct {
 
 // newTileSorter returns nil if it could not sort such rows, or the processor has no kernel for it.
 func newTileSorter(slots, hashBits int) *tileSorter {
-	if !canSortWide() || slots < 2 || slots > maxSortedSlots || hashBits > maxSortedBits {
+	if !hasTileKernels() || slots < 2 || slots > maxSortedSlots || hashBits > maxSortedBits {
 		return nil
 	}
 	s := new(tileSorter)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/rows/batch"
 	"parley/internal/usermodel"
@@ -15,6 +16,8 @@ import (
 type UnseenCounter struct {
 	Columns []CountedColumn
 	Counts  []int64 // for each column
+
+	usual linalg.Intervals // for each column; empty for one that is not numeric
 }
 
 // CountedColumn is a column of the data that an UnseenCounter watches.
@@ -48,6 +51,9 @@ func (t *Transform) NewUnseen() *UnseenCounter {
 		}
 	}
 	u.Counts = make([]int64, len(u.Columns))
+	for _, c := range u.Columns {
+		u.usual.Append(c.first, c.low, c.high)
+	}
 	return u
 }
 
@@ -57,16 +63,20 @@ func (u *UnseenCounter) Add(rows *batch.CSR, row int) {
 	columns := rows.Columns[lo:hi]
 	values := rows.Values[lo:hi]
 	at := 0
-	for i := range u.Columns {
-		c := &u.Columns[i]
-		if c.Numeric && at < len(columns) && columns[at] == c.first && c.low < values[at] && values[at] < c.high {
-			at++ // the usual case
-			continue
+	for i := 0; i < len(u.Columns); i++ {
+		if u.Columns[i].Numeric {
+			usual := u.usual.Leading(i, columns[at:], values[at:])
+			at += usual
+			if i += usual; i == len(u.Columns) {
+				return
+			}
 		}
+		c := &u.Columns[i]
 		for !c.ids && at < len(columns) && columns[at] < c.first {
 			at++
 		}
 		u.Counts[i] += c.count(columns[at:], values[at:], values)
+		at += int(bit(!c.ids && at < len(columns) && columns[at] < c.end))
 	}
 }
 

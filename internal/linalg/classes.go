@@ -32,7 +32,7 @@ func Largest[T float32 | float64](x []T) (at int) {
 
 // checkRows panics when a row of a matrix of n elements is beyond its end.
 func checkRows(index []uint32, width, n int) {
-	if len(index) > 0 && (int(slices.Max(index))+1)*width > n {
+	if len(index) > 0 && (int(largestColumn(index))+1)*width > n {
 		panic(badLength)
 	}
 }
@@ -108,24 +108,44 @@ func Softmax(p, margins []float64) (logSum float64) {
 	if len(p) != len(margins) {
 		panic(badWidth)
 	}
+	top := subtractLargest(p, margins)
+	ExpAll(p)
+	return top + Log(divideBySum(p))
+}
+
+// SoftmaxRows replaces each row of so many margins by its Softmax.
+func SoftmaxRows(margins []float64, classes int) {
+	for row := range slices.Chunk(margins, classes) {
+		subtractLargest(row, row)
+	}
+	ExpAll(margins)
+	for row := range slices.Chunk(margins, classes) {
+		divideBySum(row)
+	}
+}
+
+// subtractLargest sets p to the margins less the largest, and returns that.
+func subtractLargest(p, margins []float64) float64 {
 	top, done := math.Inf(-1), 0
 	if len(margins) >= 32 { // for fewer, combining the lanes would cost more than they save
 		done = simdBounds(new(float64), &top, margins)
 	}
 	for _, m := range margins[done:] {
-		if m > top { // a NaN spreads through the sum
-			top = m
-		}
+		top = max(top, m)
 	}
 	for k := simdSubtractScalar(p, margins, top); k < len(p); k++ {
 		p[k] = margins[k] - top
 	}
-	ExpAll(p)
+	return top
+}
+
+// divideBySum divides p by its sum, and returns that.
+func divideBySum(p []float64) float64 {
 	sum := Sum(p)
 	for k := simdDivideScalar(p, sum); k < len(p); k++ {
 		p[k] /= sum
 	}
-	return top + Log(sum)
+	return sum
 }
 
 // Exclude gives some classes margins whose probability is 0, by Softmax and by Sigmoid. They stay

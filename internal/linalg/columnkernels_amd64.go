@@ -56,3 +56,28 @@ func dotColumnsAVX2(lanes *[4][4]float64, factors *float64, columns *[4]*float32
 //
 //go:noescape
 func dotSquaresAVX2(lanes *[4][4]float64, factors *float64, columns *[4]*float32, n int)
+
+// nonzerosAVX2 is Nonzeros, for any n.
+//
+//go:noescape
+func nonzerosAVX2(index *uint32, values *float32, row *float32, orders *[256][8]byte, n int) int
+
+// compactAVX2 is Compact.
+//
+//go:noescape
+func compactAVX2(index *uint32, values *float32, columns *uint32, x *float32, orders *[256][8]byte, n int) int
+
+// markZerosAVX2 is MarkZeros. It returns the bits of the largest magnitude, shifted left by one.
+//
+//go:noescape
+func markZerosAVX2(columns *uint32, x *float32, column uint32, missing float32, n int) uint32
+
+// leadingWithinAVX2 is Intervals.Leading.
+//
+//go:noescape
+func leadingWithinAVX2(index *uint32, values *float32, columns *uint32, low *float32, high *float32, n int) int
+
+// maxIndexAVX2 returns the largest of at least 8 numbers.
+//
+//go:noescape
+func maxIndexAVX2(index *uint32, n int) uint32

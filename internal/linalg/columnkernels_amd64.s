@@ -403,3 +403,174 @@ loop:
 	VMOVUPD    Y3, 96(AX)
 	VZEROUPPER
 	RET
+
+// func nonzerosAVX2(index *uint32, values *float32, row *float32, orders *[256][8]byte, n int) int
+// Requires: AVX, AVX2, POPCNT
+TEXT ·nonzerosAVX2(SB), NOSPLIT, $0-48
+	MOVQ         n+32(FP), CX
+	MOVQ         row+16(FP), DX
+	VPXOR        Y0, Y0, Y0
+	MOVQ         index+0(FP), BX
+	MOVQ         values+8(FP), SI
+	MOVQ         orders+24(FP), DI
+	MOVQ         $0x00000000, R8
+	MOVQ         $0x0706050403020100, AX
+	VMOVQ        AX, X1
+	VPMOVZXBD    X1, Y1
+	MOVL         $0x00000008, AX
+	VMOVD        AX, X2
+	VPBROADCASTD X2, Y2
+	XORQ         AX, AX
+
+loop:
+	VPBROADCASTD n+32(FP), Y3
+	VPCMPGTD     Y1, Y3, Y3
+	VMASKMOVPS   (DX)(AX*4), Y3, Y3
+	VPADDD       Y3, Y3, Y4
+	VPCMPEQD     Y0, Y4, Y4
+	VMOVMSKPS    Y4, R9
+	XORL         $0x000000ff, R9
+	VPMOVZXBD    (DI)(R9*8), Y4
+	VPERMD       Y1, Y4, Y5
+	VMOVDQU      Y5, (BX)(R8*4)
+	VPERMD       Y3, Y4, Y3
+	VMOVDQU      Y3, (SI)(R8*4)
+	POPCNTQ      R9, R9
+	ADDQ         R9, R8
+	VPADDD       Y2, Y1, Y1
+	ADDQ         $0x08, AX
+	CMPQ         AX, CX
+	JLT          loop
+	MOVQ         R8, ret+40(FP)
+	VZEROUPPER
+	RET
+
+// func compactAVX2(index *uint32, values *float32, columns *uint32, x *float32, orders *[256][8]byte, n int) int
+// Requires: AVX, AVX2, POPCNT
+TEXT ·compactAVX2(SB), NOSPLIT, $0-56
+	MOVQ         n+40(FP), CX
+	MOVQ         columns+16(FP), DX
+	MOVQ         x+24(FP), BX
+	MOVL         $0xffffffff, AX
+	VMOVD        AX, X0
+	VPBROADCASTD X0, Y0
+	MOVQ         index+0(FP), SI
+	MOVQ         values+8(FP), DI
+	MOVQ         orders+32(FP), R8
+	MOVQ         $0x00000000, R9
+	XORQ         AX, AX
+
+loop:
+	VMOVUPS   (DX)(AX*4), Y1
+	VMOVUPS   (BX)(AX*4), Y2
+	VPCMPEQD  Y0, Y1, Y3
+	VMOVMSKPS Y3, R10
+	XORL      $0x000000ff, R10
+	VPMOVZXBD (R8)(R10*8), Y3
+	VPERMD    Y1, Y3, Y1
+	VMOVDQU   Y1, (SI)(R9*4)
+	VPERMD    Y2, Y3, Y1
+	VMOVDQU   Y1, (DI)(R9*4)
+	POPCNTQ   R10, R10
+	ADDQ      R10, R9
+	ADDQ      $0x08, AX
+	CMPQ      AX, CX
+	JLT       loop
+	MOVQ      R9, ret+48(FP)
+	VZEROUPPER
+	RET
+
+// func markZerosAVX2(columns *uint32, x *float32, column uint32, missing float32, n int) uint32
+// Requires: AVX, AVX2
+TEXT ·markZerosAVX2(SB), NOSPLIT, $0-36
+	MOVQ         n+24(FP), CX
+	MOVQ         columns+0(FP), DX
+	MOVQ         x+8(FP), BX
+	VBROADCASTSS column+16(FP), Y0
+	VBROADCASTSS missing+20(FP), Y1
+	VPXOR        Y2, Y2, Y2
+	VPXOR        Y3, Y3, Y3
+	XORQ         AX, AX
+
+loop:
+	VMOVUPS      (BX)(AX*4), Y4
+	VCMPPS       $0x03, Y4, Y4, Y5
+	VBLENDVPS    Y5, Y1, Y4, Y4
+	VPADDD       Y4, Y4, Y5
+	VPMAXUD      Y5, Y3, Y3
+	VMOVUPS      Y4, (BX)(AX*4)
+	VPCMPEQD     Y2, Y5, Y4
+	VPOR         Y4, Y0, Y4
+	VMOVUPS      Y4, (DX)(AX*4)
+	ADDQ         $0x08, AX
+	CMPQ         AX, CX
+	JLT          loop
+	VEXTRACTI128 $0x01, Y3, X0
+	VPMAXUD      X3, X0, X0
+	VPSHUFD      $0x4e, X0, X1
+	VPMAXUD      X1, X0, X0
+	VPSHUFD      $0xb1, X0, X1
+	VPMAXUD      X1, X0, X0
+	VMOVD        X0, ret+32(FP)
+	VZEROUPPER
+	RET
+
+// func leadingWithinAVX2(index *uint32, values *float32, columns *uint32, low *float32, high *float32, n int) int
+// Requires: AVX, AVX2
+TEXT ·leadingWithinAVX2(SB), NOSPLIT, $0-56
+	MOVQ n+40(FP), CX
+	MOVQ index+0(FP), DX
+	MOVQ values+8(FP), BX
+	MOVQ columns+16(FP), SI
+	MOVQ low+24(FP), DI
+	MOVQ high+32(FP), R8
+	XORQ AX, AX
+
+loop:
+	VMOVUPS   (BX)(AX*4), Y0
+	VCMPPS    $0x1e, (DI)(AX*4), Y0, Y1
+	VCMPPS    $0x11, (R8)(AX*4), Y0, Y0
+	VPAND     Y0, Y1, Y0
+	VMOVUPS   (DX)(AX*4), Y1
+	VPCMPEQD  (SI)(AX*4), Y1, Y1
+	VPAND     Y1, Y0, Y0
+	VMOVMSKPS Y0, R9
+	XORL      $0x000000ff, R9
+	JNZ       found
+	ADDQ      $0x08, AX
+	CMPQ      AX, CX
+	JLT       loop
+	MOVQ      AX, ret+48(FP)
+	VZEROUPPER
+	RET
+
+found:
+	BSFQ R9, R9
+	ADDQ R9, AX
+	MOVQ AX, ret+48(FP)
+	VZEROUPPER
+	RET
+
+// func maxIndexAVX2(index *uint32, n int) uint32
+// Requires: AVX, AVX2
+TEXT ·maxIndexAVX2(SB), NOSPLIT, $0-20
+	MOVQ    n+8(FP), CX
+	MOVQ    index+0(FP), DX
+	SUBQ    $0x08, CX
+	VMOVDQU (DX)(CX*4), Y0
+	XORQ    AX, AX
+
+loop:
+	VPMAXUD      (DX)(AX*4), Y0, Y0
+	ADDQ         $0x08, AX
+	CMPQ         AX, CX
+	JLT          loop
+	VEXTRACTI128 $0x01, Y0, X1
+	VPMAXUD      X0, X1, X0
+	VPSHUFD      $0x4e, X0, X1
+	VPMAXUD      X1, X0, X0
+	VPSHUFD      $0xb1, X0, X1
+	VPMAXUD      X1, X0, X0
+	VMOVD        X0, ret+16(FP)
+	VZEROUPPER
+	RET

@@ -1,6 +1,9 @@
 package linalg
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // Sigmoid returns 1 / (1 + exp(-x)). The error is below 3 ulp.
 func Sigmoid(x float64) float64 {
@@ -9,6 +12,20 @@ func Sigmoid(x float64) float64 {
 		return e / (1 + e)
 	}
 	return 1 / (1 + Exp(-x))
+}
+
+// SigmoidAll replaces each element by its Sigmoid.
+func SigmoidAll(x []float64) {
+	var odds [64]float64
+	for some := range slices.Chunk(x, len(odds)) {
+		for i, margin := range some {
+			odds[i] = -math.Abs(margin)
+		}
+		ExpAll(odds[:len(some)])
+		for i, margin := range some {
+			some[i] = [2]float64{1, odds[i]}[math.Float64bits(margin)>>63] / (1 + odds[i])
+		}
+	}
 }
 
 // Logistic returns the logistic loss of a row with the given margin and its

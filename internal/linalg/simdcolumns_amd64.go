@@ -103,3 +103,54 @@ func simdDivideScalar(x []float64, y float64) int {
 	}
 	return k
 }
+
+// keepOrders has, for each set of 8 lanes, the permutation that moves them to the front.
+var keepOrders = func() (orders [256][8]byte) {
+	for set := range orders {
+		n := 0
+		for lane := range 8 {
+			orders[set][n] = byte(lane)
+			n += set >> lane & 1
+		}
+	}
+	return orders
+}()
+
+// simdNonzeros takes all of the row or none.
+func simdNonzeros(index []uint32, values, row []float32) (n int, taken bool) {
+	if !useSIMD || len(row) == 0 || len(index) > math.MaxInt32 {
+		return 0, false
+	}
+	return nonzerosAVX2(&index[0], &values[0], &row[0], &keepOrders, len(row)), true
+}
+
+// simdCompact also returns how many pairs it has written.
+func simdCompact(index []uint32, values []float32, columns []uint32, x []float32) (k, n int) {
+	if k = whole(len(x)); k > 0 {
+		n = compactAVX2(&index[0], &values[0], &columns[0], &x[0], &keepOrders, k)
+	}
+	return k, n
+}
+
+// simdMarkZeros also returns the bits of the largest magnitude, shifted left by one.
+func simdMarkZeros(columns []uint32, x []float32, column uint32, missing float32) (k int, largest uint32) {
+	if k = whole(len(x)); k > 0 {
+		largest = markZerosAVX2(&columns[0], &x[0], column, missing, k)
+	}
+	return k, largest
+}
+
+func simdLeadingWithin(index []uint32, values []float32, columns []uint32, low, high []float32) int {
+	if k := whole(len(index)); k > 0 {
+		return leadingWithinAVX2(&index[0], &values[0], &columns[0], &low[0], &high[0], k)
+	}
+	return 0
+}
+
+// simdMaxIndex takes all of the columns or none.
+func simdMaxIndex(index []uint32) (largest uint32, taken bool) {
+	if whole(len(index)) == 0 {
+		return 0, false
+	}
+	return maxIndexAVX2(&index[0], len(index)), true
+}

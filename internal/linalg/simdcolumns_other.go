@@ -21,3 +21,13 @@ func simdLeadingWithMoreDecimals(x []float64, power float64) int { return 0 }
 func simdSubtractScalar(dst, x []float64, y float64) int { return 0 }
 
 func simdDivideScalar(x []float64, y float64) int { return 0 }
+
+func simdNonzeros(_ []uint32, _, _ []float32) (int, bool) { return 0, false }
+
+func simdCompact([]uint32, []float32, []uint32, []float32) (int, int) { return 0, 0 }
+
+func simdMarkZeros([]uint32, []float32, uint32, float32) (int, uint32) { return 0, 0 }
+
+func simdLeadingWithin(_ []uint32, _ []float32, _ []uint32, _, _ []float32) int { return 0 }
+
+func simdMaxIndex([]uint32) (uint32, bool) { return 0, false }

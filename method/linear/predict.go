@@ -61,9 +61,13 @@ func (m *Model) EvaluateBlockFrom(margins []float64, b *coded.Block, keep func(i
 
 // Predict appends the inverse link of each row's margin to dst.
 func (m *Model) Predict(dst []float32, rows *batch.CSR, weights []float32) []float32 {
-	for i := range rows.Rows() {
-		margin, _ := marginOf(rows, i, weights)
-		dst = append(dst, float32(m.loss.Link.Inverse(margin)))
+	var block [64]float64
+	for first := 0; first < rows.Rows(); first += len(block) {
+		margins := block[:min(len(block), rows.Rows()-first)]
+		for i := range margins {
+			margins[i], _ = marginOf(rows, first+i, weights)
+		}
+		dst = m.loss.Link.AppendInverses(dst, margins)
 	}
 	return dst
 }

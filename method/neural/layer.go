@@ -23,6 +23,9 @@ func (s *csrMatrix) rows() int { return len(s.offsets) - 1 }
 // full reports whether more than half of the matrix is nonzero, so that a dense product is faster.
 func (s *csrMatrix) full() bool { return 2*len(s.values) > s.rows()*s.columns }
 
+// complete reports whether each row has all columns, so that the values are the dense matrix.
+func (s *csrMatrix) complete() bool { return len(s.values) == s.rows()*s.columns }
+
 // rowPart is how many rows of a sparse matrix are multiplied at a time.
 const rowPart = 32
 
@@ -84,7 +87,7 @@ func (s *csrMatrix) transpose(t *csrMatrix) {
 // LayerInput is a batch as the first layer needs it: sparse rows with their transpose, or dense rows.
 type LayerInput struct {
 	rows, transposed csrMatrix
-	x                []float32   // the dense form of the rows, if rows.full()
+	x                []float32   // the dense form of the rows, if rows.full() but not rows.complete()
 	fields           fieldBounds // used only by wide_deep
 }
 
@@ -109,6 +112,7 @@ func (in *LayerInput) load(b *batch.Block, columns int, embedded bool) {
 // prepare builds the dense form of the rows or, for a gradient, their transpose.
 func (in *LayerInput) prepare(gradient bool) {
 	switch {
+	case in.rows.complete():
 	case in.rows.full():
 		in.x = buffer.Resize(in.x, in.rows.rows()*in.rows.columns)
 		in.rows.dense(in.x)
@@ -117,12 +121,20 @@ func (in *LayerInput) prepare(gradient bool) {
 	}
 }
 
+// dense returns the dense form of rows that are full.
+func (in *LayerInput) dense() []float32 {
+	if in.rows.complete() {
+		return in.rows.values
+	}
+	return in.x
+}
+
 // Forward sets z [rows, width] to x·W + b for the weights W [columns, width]. The dense and the sparse product give the
 // same bits, since adding 0·w changes no sum.
 func (in *LayerInput) Forward(z, weights, bias []float32) {
 	n, width := in.rows.rows(), len(bias)
 	if in.rows.full() {
-		gemm.Float32(gemm.AsIs, gemm.AsIs, n, width, in.rows.columns, in.x, in.rows.columns, weights, width, z, width)
+		gemm.Float32(gemm.AsIs, gemm.AsIs, n, width, in.rows.columns, in.dense(), in.rows.columns, weights, width, z, width)
 	} else {
 		in.rows.mul(z, weights, width)
 	}
@@ -133,7 +145,7 @@ func (in *LayerInput) Forward(z, weights, bias []float32) {
 func (in *LayerInput) Gradient(dw, dz []float32, width int) {
 	n := in.rows.rows()
 	if in.rows.full() {
-		gemm.Float32(gemm.Transposed, gemm.AsIs, in.rows.columns, width, n, in.x, in.rows.columns, dz, width, dw, width)
+		gemm.Float32(gemm.Transposed, gemm.AsIs, in.rows.columns, width, n, in.dense(), in.rows.columns, dz, width, dw, width)
 		return
 	}
 	in.transposed.mul(dw, dz, width)

@@ -2,6 +2,7 @@ package neural
 
 import (
 	"slices"
+	"sync"
 
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
@@ -13,19 +14,21 @@ import (
 // predictBatchRows is how many rows are predicted at a time.
 const predictBatchRows = 256
 
-// outputs runs the network on every row for which keep is true, and calls each with the row's outputs. parameters has
-// all keys of the model. Nonzeros in unknown columns are ignored, and their number is returned.
-func (m *Model) outputs(rows *batch.CSR, keep func(i int) bool, parameters []float32, each func(i int, z []float32)) (unknown int64) {
-	kept := make([]int, 0, rows.Rows())
+// outputs runs the network on every row for which keep is true, and calls each with some of these rows and their
+// outputs. parameters has all keys of the model. Nonzeros in unknown columns are ignored, and their number is returned.
+func (m *Model) outputs(rows *batch.CSR, keep func(i int) bool, parameters []float32,
+	each func(some []int, z []float32)) (unknown int64) {
+	pass := passes.Get().(*forwardPass)
+	defer passes.Put(pass)
+	pass.kept = pass.kept[:0]
 	for i := range rows.Rows() {
 		if keep(i) {
-			kept = append(kept, i)
+			pass.kept = append(pass.kept, i)
 		}
 	}
-	var pass forwardPass
 	in := &pass.in.rows
 	in.columns = (len(parameters) - m.settings.Layers.Tail()) / m.settings.Width()
-	for some := range slices.Chunk(kept, predictBatchRows) {
+	for some := range slices.Chunk(pass.kept, predictBatchRows) {
 		in.offsets, in.index, in.values = append(in.offsets[:0], 0), in.index[:0], in.values[:0]
 		for _, i := range some {
 			index, values, beyond := rows.Known(i, in.columns)
@@ -33,17 +36,17 @@ func (m *Model) outputs(rows *batch.CSR, keep func(i int) bool, parameters []flo
 			in.index, in.values = append(in.index, index...), append(in.values, values...)
 			in.offsets = append(in.offsets, uint32(len(in.index)))
 		}
-		m.forward(&pass, rows.Names, parameters)
-		n := len(pass.z) / len(some)
-		for k, i := range some {
-			each(i, pass.z[k*n:][:n])
-		}
+		m.forward(pass, rows.Names, parameters)
+		each(some, pass.z)
 	}
 	return unknown
 }
 
+var passes = sync.Pool{New: func() any { return new(forwardPass) }}
+
 // forwardPass is the working memory for predicting a batch.
 type forwardPass struct {
+	kept       []int // the rows to predict
 	in         LayerInput
 	x, z, wide []float32 // the inputs and outputs of a layer, and the outputs of the wide part
 }
@@ -90,8 +93,10 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, parameters []fl
 		return
 	}
 	scored := objective.NewScored(rows.Rows())
-	into.Unknown += m.outputs(rows, keep, parameters, func(i int, z []float32) {
-		scored.Add(rows, i, m.margin(rows, i, z[0]))
+	into.Unknown += m.outputs(rows, keep, parameters, func(some []int, z []float32) {
+		for k, i := range some {
+			scored.Add(rows, i, m.margin(rows, i, z[k]))
+		}
 	})
 	m.settings.Loss.Observe(into, scored)
 }
@@ -99,11 +104,13 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, parameters []fl
 func (m *Model) evaluateClasses(rows *batch.CSR, keep func(i int) bool, parameters []float32, into *metric.Summary) {
 	var seen metric.MulticlassRows
 	p := make([]float64, m.Classes())
-	into.Unknown += m.outputs(rows, keep, parameters, func(i int, z []float32) {
-		y := m.settings.classOf(rows.Labels[i])
-		linalg.AppendDoubles(p[:0], z)
-		loss := objective.CrossEntropy(p, y)
-		seen.Add(rows, i, y, linalg.Largest(z), loss, p)
+	into.Unknown += m.outputs(rows, keep, parameters, func(some []int, all []float32) {
+		for k, i := range some {
+			y, z := m.settings.classOf(rows.Labels[i]), all[k*len(p):][:len(p)]
+			linalg.AppendDoubles(p[:0], z)
+			loss := objective.CrossEntropy(p, y)
+			seen.Add(rows, i, y, linalg.Largest(z), loss, p)
+		}
 	})
 	into.AddClasses(seen)
 }
@@ -122,8 +129,12 @@ func (m *Model) margin(rows *batch.CSR, i int, output float32) float64 {
 
 // Predict appends the prediction for each row to dst, for a loss of one margin. Parameters are as in Evaluate.
 func (m *Model) Predict(dst []float32, rows *batch.CSR, parameters []float32) []float32 {
-	m.outputs(rows, all, parameters, func(i int, z []float32) {
-		dst = append(dst, float32(m.settings.Loss.Link.Inverse(m.margin(rows, i, z[0]))))
+	margins := make([]float64, min(rows.Rows(), predictBatchRows))
+	m.outputs(rows, all, parameters, func(some []int, z []float32) {
+		for k, i := range some {
+			margins[k] = m.margin(rows, i, z[k])
+		}
+		dst = m.settings.Loss.Link.AppendInverses(dst, margins[:len(some)])
 	})
 	return dst
 }
@@ -131,17 +142,21 @@ func (m *Model) Predict(dst []float32, rows *batch.CSR, parameters []float32) []
 // PredictClasses appends the index of each row's most probable class to dst. A tie goes to the lower index. Parameters
 // are as in Evaluate.
 func (m *Model) PredictClasses(dst []int, rows *batch.CSR, parameters []float32) []int {
-	m.outputs(rows, all, parameters, func(_ int, z []float32) { dst = append(dst, linalg.Largest(z)) })
+	m.outputs(rows, all, parameters, func(_ []int, z []float32) {
+		for row := range slices.Chunk(z, m.Classes()) {
+			dst = append(dst, linalg.Largest(row))
+		}
+	})
 	return dst
 }
 
 // Probabilities appends the probabilities of the classes for each row to dst.
 // Parameters are as in Evaluate.
 func (m *Model) Probabilities(dst []float32, rows *batch.CSR, parameters []float32) []float32 {
-	p := make([]float64, m.Classes())
-	m.outputs(rows, all, parameters, func(_ int, z []float32) {
-		linalg.AppendDoubles(p[:0], z)
-		linalg.Softmax(p, p)
+	var p []float64
+	m.outputs(rows, all, parameters, func(_ []int, z []float32) {
+		p = linalg.AppendDoubles(p[:0], z)
+		linalg.SoftmaxRows(p, m.Classes())
 		dst = linalg.AppendSingles(dst, p)
 	})
 	return dst

@@ -40,12 +40,17 @@ func (m *Model) PredictClasses(dst []int, rows *batch.CSR, weights []float32) []
 // Probabilities appends the probabilities of the K classes for each row to dst.
 // Weights are as in Evaluate.
 func (m *Model) Probabilities(dst []float32, rows *batch.CSR, weights []float32) []float32 {
-	s := m.scratch.Get().(*scratch)
-	defer m.scratch.Put(s)
-	for i := range rows.Rows() {
-		m.margins(s.margins, rows, i, weights)
-		m.loss.Probabilities(s.margins)
-		dst = linalg.AppendSingles(dst, s.margins)
+	const blockMargins = 512 // so many exponentials are computed together
+	classes := len(m.labels)
+	block := max(1, blockMargins/classes)
+	margins := make([]float64, min(block, rows.Rows())*classes)
+	for first := 0; first < rows.Rows(); first += block {
+		n := min(block, rows.Rows()-first)
+		for i := range n {
+			m.margins(margins[i*classes:][:classes], rows, first+i, weights)
+		}
+		m.loss.Probabilities(margins[:n*classes], classes)
+		dst = linalg.AppendSingles(dst, margins[:n*classes])
 	}
 	return dst
 }

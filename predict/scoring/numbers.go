@@ -4,22 +4,20 @@ import (
 	"cmp"
 	"context"
 
+	"parley/internal/linalg"
 	"parley/predict"
 	"parley/predict/offline"
 )
 
 // NumberScorer scores batches that are in memory, and returns numbers instead of a file. It reuses its memory, so only
 // one goroutine at a time may use it.
-type NumberScorer struct {
-	scores  predict.Scores
-	numbers []float64
-}
+type NumberScorer struct{ scores predict.Scores }
 
-// Score returns a matrix with a row for each of a batch without bad rows. It completes the batch's notes. A row has
-// the vector, the probabilities or the bounds of the interval if the options ask for these, and otherwise the predicted
-// number or the index of the class. They equal the numbers that [Write] puts into a Parquet file, and are valid until
-// the next call.
-func (n *NumberScorer) Score(model *predict.Model, b *offline.Batch, notes *offline.Notes, o Options) ([]float64, error) {
+// Append appends a matrix to numbers, with a row for each of a batch without bad rows. It completes the batch's notes.
+// A row has the vector, the probabilities or the bounds of the interval if the options ask for these, and otherwise the
+// predicted number or the index of the class. They equal the numbers that [Write] puts into a Parquet file.
+func (n *NumberScorer) Append(numbers []float64, model *predict.Model, b *offline.Batch, notes *offline.Notes,
+	o Options) ([]float64, error) {
 	o.Format = Lines
 	_, undefined := predict.CheckValues(model.Stored, &b.Features)
 	if err := cmp.Or(o.Check(model.Scorer), undefined); err != nil {
@@ -29,16 +27,13 @@ func (n *NumberScorer) Score(model *predict.Model, b *offline.Batch, notes *offl
 	if err := (&scorer{Options: o, model: model}).score(context.Background(), scores, b, notes); err != nil {
 		return nil, err
 	}
-	numbers := n.numbers[:0]
 	switch {
 	case o.Vectors:
 		for _, x := range scores.Vectors {
 			numbers = append(numbers, float64(float32(x)))
 		}
 	case o.Probabilities:
-		for _, p := range scores.Probabilities {
-			numbers = append(numbers, float64(p))
-		}
+		numbers = linalg.AppendDoubles(numbers, scores.Probabilities)
 	case o.Interval != nil:
 		for row := range scores.Rows {
 			lower, upper := scores.Bounds(row)
@@ -53,7 +48,6 @@ func (n *NumberScorer) Score(model *predict.Model, b *offline.Batch, notes *offl
 			numbers = append(numbers, scores.Number(row))
 		}
 	}
-	n.numbers = numbers
 	return numbers, nil
 }
 

@@ -139,8 +139,8 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
         if model.kind == "hinge":
             return np.asarray(self.classes_.take(model.predict(rows) == model.classes[1]))
         classes = self.classes_[:: self._sign()]
-        if model.threshold is not None:  # The model compares in float32.
-            return np.asarray(classes.take(model.predict(rows).astype(np.float32) > np.float32(model.threshold)))
+        if model.threshold is not None or model._loss == "logistic":  # The model compares in float32.
+            return np.asarray(classes.take(model.predict(rows).astype(np.float32) > np.float32(self.threshold_)))
         return np.asarray(classes.take(model.predict_proba(rows).argmax(axis=1)))
 
     @property
@@ -161,8 +161,8 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
         if pred_contrib:
             return self.predict(X, pred_contrib=True)
         probabilities = self.model_.predict_proba(self._rows(X))[:, :: self._sign()]
-        # The model computes in float32, but scikit-learn's metrics expect a sum of 1 in float64.
-        probabilities /= probabilities.sum(axis=1, keepdims=True)
+        if self.model_._loss == "softmax":  # It computes in float32, but scikit-learn expects a sum of 1 in float64.
+            probabilities /= probabilities.sum(axis=1, keepdims=True)
         return probabilities
 
     def decision_function(self, X: Any) -> NDArray[np.float64]:

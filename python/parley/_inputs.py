@@ -51,10 +51,8 @@ class Rows:
         elif isinstance(self.data, Matrix):
             yield from self.data.parts()
         else:
-            for table in _divided(self.data if len(self) == 1 else readable(self.data, self.durations), MAX_ROWS):
-                stream = pa.BufferOutputStream()
-                write_table(stream, table, self.durations)
-                yield Part("table", len(table), [memoryview(stream.getvalue())])
+            for table in _divided(readable(self.data, self.durations), MAX_ROWS):
+                yield Part("table", len(table), [table])
 
 
 def _divided(table: pa.Table, rows: int) -> Iterator[pa.Table]:

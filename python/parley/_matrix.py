@@ -85,13 +85,15 @@ class Matrix:
                 writer.write_batch(pa.RecordBatch.from_arrays(arrays, schema=schema))
 
     def parts(self) -> Iterator[Part]:
-        """Yield the rows for the child process. Those of float32 are not copied."""
+        """Yield the rows for the child process, which checks their values. Dense ones are not copied."""
         for part in self._slices(PART_VALUES):
             rows = part.stop - part.start
             if scipy.sparse.issparse(self.values):
-                yield Part("sparse", rows, [array.data for array in _nonzeros(self.values, part)])
+                yield Part("sparse", rows, _nonzeros(self.values, part))
+            elif abs(self.values.strides[0]) < abs(self.values.strides[1]):
+                yield Part("columns", rows, [self.values[part].T])
             else:
-                yield Part("dense", rows, [_singles(self.values[part]).data])
+                yield Part("rows", rows, [self.values[part]])
 
     def _slices(self, values: int) -> Iterator[slice]:
         """Divide the rows into runs that have so many values on average."""

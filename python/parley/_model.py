@@ -182,8 +182,8 @@ class Model:
         if self._loss not in ("hinge", "softmax"):
             return self._numbers(rows, 1, "predict", *flags)[:, 0]
         rows = self._convert(rows)
-        if (indices := self._in_memory(rows)) is not None:
-            return self.classes.take(indices.astype(np.intp))
+        if (indices := self._in_memory(rows, 1)) is not None:
+            return self.classes.take(indices[:, 0].astype(np.intp))
         with self._on_disk() as scratch:
             arguments = ("predict", "--json", *flags, scratch, "--", source_of(rows, scratch))
             lines = _command.run(*arguments, scratch=scratch).splitlines()
@@ -213,7 +213,10 @@ class Model:
         if self._loss != "logistic":
             raise InputError(f"this {self.kind} model has no probabilities: they require a logistic or softmax loss")
         positive = self.predict(rows, encoding=encoding)
-        return np.column_stack([1 - positive, positive])
+        both = np.empty((len(positive), 2))
+        np.subtract(1, positive, out=both[:, 0])
+        both[:, 1] = positive
+        return both
 
     def predict_interval(self, rows: Any, coverage: float = 0.9, *, encoding: str | None = None) -> NDArray[np.float64]:
         """Return the lower and upper bounds of `parley predict --interval`, with the shape (rows, 2).
@@ -627,8 +630,8 @@ class Model:
         """Return the predictions, probabilities, bounds or vectors of a command, with the shape (rows, width)."""
         rows = self._convert(rows)
         options = {"Vectors": "transform" in command, "Probabilities": "--probabilities" in command}
-        if (numbers := self._in_memory(rows, Interval=interval, **options)) is not None:
-            return numbers.reshape(len(numbers) // max(width, 1), width)
+        if (numbers := self._in_memory(rows, width, Interval=interval, **options)) is not None:
+            return numbers
         flags = ["--max-bad-rows=0"] if interval is None else ["--max-bad-rows=0", f"--interval={interval}"]
         with self._on_disk() as scratch:
             table = _table_from(scratch, *command, *flags, scratch, "--", source_of(rows, scratch))
@@ -637,19 +640,22 @@ class Model:
         columns = table.columns[-width:] if interval or options["Probabilities"] else table.columns[:width]
         return np.column_stack([column.to_numpy() for column in columns]).astype(np.float64, copy=False)
 
-    def _in_memory(self, rows: Rows | StrPath, **options: object) -> NDArray[np.float64] | None:
-        """Return the numbers that the child process computes, row after row, or None if the rows need the command."""
-        if not (response := self._ask(rows, **options)):
-            return np.empty(0) if isinstance(rows, Rows) and len(rows) == 0 else None
+    def _in_memory(self, rows: Rows | StrPath, width: int, **options: object) -> NDArray[np.float64] | None:
+        """Return so many numbers for each row from the child process, or None if the rows need the command."""
+        if not isinstance(rows, Rows):
+            return None
+        numbers = np.empty((len(rows), width))
+        if not (response := self._ask(rows, numbers, **options)):
+            return None if len(rows) else numbers
         for text in response["Warnings"] or []:
             warn(text)
-        return np.concatenate(response["Arrays"]).view(np.float64)
+        return numbers
 
-    def _ask(self, rows: Rows | StrPath, **options: object) -> Any:
+    def _ask(self, rows: Rows | StrPath, out: Any = None, **options: object) -> Any:
         """Return the response of the child process, or None if the rows need the command."""
         if isinstance(rows, Rows) and not self._inputs.lacks_column(rows):
             with contextlib.suppress(pa.ArrowException):  # Some types of columns cannot be divided and joined.
-                return predictor.ask(self, options | {"Rows": len(rows)}, rows.parts())
+                return predictor.ask(self, options | {"Rows": len(rows)}, rows.parts(), out)
         return None
 
     def _source(self, rows: Any, scratch: Path) -> StrPath:

@@ -1,6 +1,7 @@
 package columnar
 
 import (
+	"bytes"
 	"encoding/binary"
 	"io"
 	"math"
@@ -41,21 +42,38 @@ func (m *messageReader) Message() (*ipc.Message, error) {
 	if err != nil {
 		return nil, err
 	}
-	var buffer *memory.Buffer
-	if header == recordHeader { // a dictionary outlives its message
-		m.body = m.mem.Reallocate(int(size), m.body[:0])
-		buffer = memory.NewBufferBytes(m.body)
-	} else {
-		buffer = memory.NewBufferBytes(m.mem.Allocate(int(size)))
-	}
-	if _, err := m.in.ReadAt(buffer.Bytes(), body); err != nil && size > 0 {
+	content, err := m.read(body, size, header == recordHeader)
+	if err != nil {
 		return nil, err
 	}
 	m.Release()
-	m.last = ipc.NewMessage(memory.NewBufferBytes(meta), buffer)
+	m.last = ipc.NewMessage(memory.NewBufferBytes(meta), memory.NewBufferBytes(content))
 	m.step(body + size)
 	return m.last, nil
 }
+
+// read returns the body of a message. That of a record batch is valid until the next one, which a dictionary outlives.
+func (m *messageReader) read(at, size int64, isRecord bool) (body []byte, err error) {
+	switch all, inMemory := m.in.r.(InMemory); {
+	case inMemory:
+		return all[at : at+size], nil
+	case isRecord:
+		m.body = m.mem.Reallocate(int(size), m.body[:0])
+		body = m.body
+	default:
+		body = m.mem.Allocate(int(size))
+	}
+	if size > 0 {
+		_, err = m.in.ReadAt(body, at)
+	}
+	return body, err
+}
+
+// InMemory is a file whose record batches OpenArrow uses where they are. It must be aligned for 8-byte numbers.
+type InMemory []byte
+
+// ReadAt implements io.ReaderAt.
+func (m InMemory) ReadAt(p []byte, at int64) (int, error) { return bytes.NewReader(m).ReadAt(p, at) }
 
 // next returns the metadata of the next message, and the offset of its body.
 func (m *messageReader) next() (meta []byte, body int64, err error) {

@@ -49,15 +49,15 @@ func vectorKernel(lanes int, tiles ...tileFunc) *kernel {
 	}}
 }
 
-func transposeVectors(dst, src []float32, stride, columns, depth int) {
+func transposeVectors(dst []float32, dstStride int, src []float32, stride, columns, depth int) {
 	wide, deep := columns&^7, depth&^3
 	for j := 0; j < wide && deep > 0; j += 8 {
-		transposeAVX2(&dst[j], taskColumns, &src[j*stride], stride, deep)
+		transposeAVX2(&dst[j], dstStride, &src[j*stride], stride, deep)
 	}
 	if deep < depth {
-		transpose(dst[deep*taskColumns:], src[deep:], stride, wide, depth-deep)
+		transpose(dst[deep*dstStride:], dstStride, src[deep:], stride, wide, depth-deep)
 	}
 	if wide < columns {
-		transpose(dst[wide:], src[wide*stride:], stride, columns-wide, depth)
+		transpose(dst[wide:], dstStride, src[wide*stride:], stride, columns-wide, depth)
 	}
 }

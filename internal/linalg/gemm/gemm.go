@@ -15,8 +15,8 @@
 // The kernels have no fused multiply-add. In float32 only hardware has one, so the portable kernel would have
 // to emulate it. Arithmetic therefore limits them, and not memory, so packing the factors would gain nothing.
 //
-// method/neural calls this package. The functions hold no state, and any goroutine may call
-// them. Each uses as many goroutines of its own as there are cores, and returns after the
+// The functions hold no state, and any goroutine may call
+// them. A product uses as many goroutines of its own as there are cores, and returns after the
 // last one.
 package gemm
 
@@ -43,12 +43,19 @@ func Float32(opA, opB Op, m, n, k int, a []float32, lda int, b []float32, ldb in
 	multiply(single, opA, opB, m, n, k, a, lda, b, ldb, c, ldc)
 }
 
+// Transpose copies the bits of src[j*stride+p] to dst[p*dstStride+j], for j < columns and p < depth. Both are above 0.
+func Transpose(dst []float32, dstStride int, src []float32, stride, columns, depth int) {
+	check(AsIs, depth, columns, dstStride, len(dst))
+	check(AsIs, columns, depth, stride, len(src))
+	single.transpose(dst, dstStride, src, stride, columns, depth)
+}
+
 // kernel is the code for one instruction set.
 type kernel struct {
 	// multiply sets a block of at most taskColumns columns to the product, or adds to it. No dimension is 0.
 	multiply func(b block, add bool)
-	// transpose sets dst[p*taskColumns+j] to src[j*stride+p], for j < columns and p < depth.
-	transpose func(dst, src []float32, stride, columns, depth int)
+	// transpose is Transpose without its checks.
+	transpose func(dst []float32, dstStride int, src []float32, stride, columns, depth int)
 }
 
 // block is a product of matrices that are parts of others: a[i*aRow+p*aStep], b[p*bStep+j] and c[i*cRow+j].
@@ -113,7 +120,7 @@ func (k *kernel) multiplyTransposed(all block) {
 		some := all
 		some.columns, some.b, some.bStep, some.c = min(most, all.columns-from), *packed, taskColumns, all.c[from:]
 		for j := 0; j < some.columns; j += taskColumns {
-			k.transpose(some.b[j*all.depth:][:panel], all.b[(from+j)*all.bStep:], all.bStep, min(taskColumns, some.columns-j), all.depth)
+			k.transpose(some.b[j*all.depth:][:panel], taskColumns, all.b[(from+j)*all.bStep:], all.bStep, min(taskColumns, some.columns-j), all.depth)
 		}
 		k.runTasks(some, panel)
 	}

@@ -55,18 +55,18 @@ func (b *block) addColumn(i, below, j int) {
 	b.c[i*b.cRow+j], b.c[below*b.cRow+j] = upper, lower
 }
 
-func transpose(dst, src []float32, stride, columns, depth int) {
+func transpose(dst []float32, dstStride int, src []float32, stride, columns, depth int) {
 	j := 0
 	for ; j+4 <= columns; j += 4 {
 		a, b := src[j*stride:][:depth], src[(j+1)*stride:][:depth]
 		c, d := src[(j+2)*stride:][:depth], src[(j+3)*stride:][:depth]
 		for p := range depth {
-			*(*[4]float32)(dst[p*taskColumns+j:]) = [4]float32{a[p], b[p], c[p], d[p]}
+			*(*[4]float32)(dst[p*dstStride+j:]) = [4]float32{a[p], b[p], c[p], d[p]}
 		}
 	}
 	for ; j < columns; j++ {
 		for p, v := range src[j*stride:][:depth] {
-			dst[p*taskColumns+j] = v
+			dst[p*dstStride+j] = v
 		}
 	}
 }

@@ -2,6 +2,7 @@ package objective
 
 import (
 	"encoding/json"
+	"math"
 	"strings"
 
 	"parley/internal/linalg"
@@ -132,4 +133,18 @@ func (l Link) Inverse(margin float64) float64 {
 		return linalg.Sigmoid(margin)
 	}
 	return margin
+}
+
+// AppendInverses appends the Inverse of each margin to dst. It overwrites the margins.
+func (l Link) AppendInverses(dst []float32, margins []float64) []float32 {
+	switch l {
+	case Log:
+		linalg.ExpAll(margins)
+		for i, mean := range margins {
+			margins[i] = min(mean, math.MaxFloat32)
+		}
+	case Logit:
+		linalg.SigmoidAll(margins)
+	}
+	return linalg.AppendSingles(dst, margins)
 }

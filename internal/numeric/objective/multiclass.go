@@ -22,8 +22,8 @@ type Multiclass interface {
 	// Measure returns the loss, and the negative logarithm of the probability of class y. It replaces the margins
 	// by the probabilities.
 	Measure(margins []float64, y int) (loss, logLoss float64)
-	// Probabilities replaces the margins by the probabilities of the classes.
-	Probabilities(margins []float64)
+	// Probabilities replaces the margins of some rows, each with so many classes, by their probabilities.
+	Probabilities(margins []float64, classes int)
 }
 
 // Multinomial returns the softmax cross-entropy. The absent classes get no gradient: they come from the earlier model
@@ -110,7 +110,9 @@ func (*multinomial) Measure(margins []float64, y int) (loss, logLoss float64) {
 	return loss, loss
 }
 
-func (*multinomial) Probabilities(margins []float64) { linalg.Softmax(margins, margins) }
+func (*multinomial) Probabilities(margins []float64, classes int) {
+	linalg.SoftmaxRows(margins, classes)
+}
 
 type oneVsRest struct {
 	shares []float64
@@ -193,7 +195,7 @@ func (*oneVsRest) logs(margins []float64) {
 	}
 }
 
-func (a *oneVsRest) Probabilities(margins []float64) {
+func (a *oneVsRest) Probabilities(margins []float64, classes int) {
 	a.logs(margins)
-	linalg.Softmax(margins, margins)
+	linalg.SoftmaxRows(margins, classes)
 }

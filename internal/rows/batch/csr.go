@@ -10,12 +10,9 @@
 package batch
 
 import (
-	"encoding/binary"
-	"math"
 	"slices"
 
 	"parley/internal/linalg"
-	"parley/internal/linalg/buffer"
 )
 
 // CSR has some rows with labels, in compressed sparse row form. Row i has the label
@@ -234,42 +231,11 @@ func growExactly[T any](s []T, n int) []T {
 // AppendDense appends the nonzeros of a row that has a value for each column, and its offset, but no label. c must have
 // its first offset.
 func (c *CSR) AppendDense(row []float32) {
-	first := len(c.Values)
-	// Most rows of a dense matrix have no zero, and so have the same columns as the row before.
-	if c.endsWithFullRow(len(row)) && !hasZero(row) {
-		c.Columns = append(c.Columns, c.Columns[first-len(row):]...)
-		c.Values = append(c.Values, row...)
-		c.Offsets = append(c.Offsets, uint32(len(c.Values)))
-		return
-	}
-	c.Columns = slices.Grow(c.Columns, len(row))
-	c.Values = slices.Grow(c.Values, len(row))
-	columns := c.Columns[first:][:len(row)]
-	values := c.Values[first:][:len(row)]
-	n := 0
-	for column, x := range row { // without a branch, which would be mispredicted where zeros are common
-		columns[n] = uint32(column)
-		values[n] = x
-		n += linalg.OneIf(math.Float32bits(x)<<1 != 0)
-	}
-	c.Columns = c.Columns[:first+n]
-	c.Values = c.Values[:first+n]
-	c.Offsets = append(c.Offsets, uint32(first+n))
-}
-
-// endsWithFullRow reports whether the last row has just the columns from 0 to n-1.
-func (c *CSR) endsWithFullRow(n int) bool {
-	last := len(c.Offsets) - 1
-	return n > 0 && last > 0 && int(c.Offsets[last]-c.Offsets[last-1]) == n && int(c.Columns[len(c.Columns)-1]) == n-1
-}
-
-// hasZero reports whether a value is 0 or -0. It tests two at a time.
-func hasZero(values []float32) bool {
-	const signs = 1<<63 | 1<<31
-	all := uint64(signs)
-	for _, pair := range buffer.View[[8]byte](values) {
-		// The addition carries into the place of the sign unless all other bits of a value are 0.
-		all &= binary.LittleEndian.Uint64(pair[:])&^signs + ^uint64(signs)
-	}
-	return all != signs || values[len(values)-1] == 0
+	first, room := len(c.Values), linalg.Padded(len(row))
+	c.Columns = slices.Grow(c.Columns, room)
+	c.Values = slices.Grow(c.Values, room)
+	end := first + linalg.Nonzeros(c.Columns[first:][:room], c.Values[first:][:room], row)
+	c.Columns = c.Columns[:end]
+	c.Values = c.Values[:end]
+	c.Offsets = append(c.Offsets, uint32(end))
 }

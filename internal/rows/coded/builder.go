@@ -5,13 +5,14 @@ import (
 	"math/bits"
 	"slices"
 
+	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/radix"
 	"parley/internal/rows/batch"
 )
 
 // NoColumn stands for the column of a row that has no nonzero in a field.
-const NoColumn = math.MaxUint32
+const NoColumn = linalg.NoIndex
 
 // An entry is handled as one number, with its column in the high half and the bits of its value in the low half.
 const noEntry = math.MaxUint64
