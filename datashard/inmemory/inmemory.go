@@ -15,7 +15,7 @@ import (
 var errNeedsLoader = errors.New("the rows are not valid rows of the model")
 
 // blockValues is about how many values a block has: their cells and features then fit into a second-level cache.
-const blockValues = 1 << 14
+const blockValues = 20 << 10
 
 // blockRows returns the rows in a block of so many columns. Much fewer would not repay the work for each column.
 func blockRows(columns int) int { return min(max(128, blockValues/max(1, columns)&^31), 4096) }

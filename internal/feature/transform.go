@@ -2,6 +2,7 @@ package feature
 
 import (
 	"slices"
+	"sync/atomic"
 
 	"parley/internal/linalg/parallel"
 )
@@ -12,6 +13,8 @@ import (
 type Transform struct {
 	def    Definition // what is saved
 	layout Layout     // what follows from def, to which it points
+
+	unseen atomic.Pointer[UnseenCounter] // the pattern for NewUnseen, once that has been called
 }
 
 // Definition returns the settings and the fitted state of t, for package fitting. The caller must not change them.

@@ -14,8 +14,8 @@ import (
 // UnseenCounter counts the values that a model was not trained on: categories that the training data lacked or had
 // less than min_count times, and numbers and datetimes far outside its range.
 type UnseenCounter struct {
-	Columns []CountedColumn
-	Counts  []int64 // for each column
+	Columns []CountedColumn // shared by the counters of a Transform
+	Counts  []int64         // for each column
 
 	usual linalg.Intervals // for each column; empty for one that is not numeric
 }
@@ -33,11 +33,20 @@ type CountedColumn struct {
 
 // NewUnseen returns an empty counter. It skips hashed features, and those without any frequent category. t may be nil.
 func (t *Transform) NewUnseen() *UnseenCounter {
-	u := new(UnseenCounter)
 	if t == nil {
-		return u
+		return new(UnseenCounter)
 	}
-	u.Columns = t.def.idColumns()
+	if t.unseen.Load() == nil {
+		t.unseen.Store(t.watchedColumns())
+	}
+	u := *t.unseen.Load()
+	u.Counts = make([]int64, len(u.Columns))
+	return &u
+}
+
+// watchedColumns returns a counter without Counts.
+func (t *Transform) watchedColumns() *UnseenCounter {
+	u := &UnseenCounter{Columns: t.def.idColumns()}
 	for i := range t.def.States {
 		if b, f := &t.def.States[i], &t.def.Config.Features[i]; f.IsPlain() && b.Values.len() > 0 {
 			u.Columns = append(u.Columns, CountedColumn{Name: f.Name(), first: b.base, end: b.base + uint32(b.Values.len())})
@@ -50,7 +59,6 @@ func (t *Transform) NewUnseen() *UnseenCounter {
 			u.Columns = append(u.Columns, c)
 		}
 	}
-	u.Counts = make([]int64, len(u.Columns))
 	for _, c := range u.Columns {
 		u.usual.Append(c.first, c.low, c.high)
 	}

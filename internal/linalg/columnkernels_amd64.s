@@ -405,7 +405,7 @@ loop:
 	RET
 
 // func nonzerosAVX2(index *uint32, values *float32, row *float32, orders *[256][8]byte, n int) int
-// Requires: AVX, AVX2, POPCNT
+// Requires: AVX, AVX2, MMX+, POPCNT
 TEXT ·nonzerosAVX2(SB), NOSPLIT, $0-48
 	MOVQ         n+32(FP), CX
 	MOVQ         row+16(FP), DX
@@ -423,6 +423,7 @@ TEXT ·nonzerosAVX2(SB), NOSPLIT, $0-48
 	XORQ         AX, AX
 
 loop:
+	PREFETCHT1   2048(DX)(AX*4)
 	VPBROADCASTD n+32(FP), Y3
 	VPCMPGTD     Y1, Y3, Y3
 	VMASKMOVPS   (DX)(AX*4), Y3, Y3

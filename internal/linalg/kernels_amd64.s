@@ -3514,7 +3514,7 @@ loop:
 	RET
 
 // func doublesAVX2(dst *float64, x *float32, n int)
-// Requires: AVX
+// Requires: AVX, MMX+
 TEXT ·doublesAVX2(SB), NOSPLIT, $0-24
 	MOVQ n+16(FP), CX
 	MOVQ dst+0(FP), DX
@@ -3522,13 +3522,14 @@ TEXT ·doublesAVX2(SB), NOSPLIT, $0-24
 	XORQ AX, AX
 
 loop:
-	VCVTPS2PD (BX)(AX*4), Y0
-	VMOVUPD   Y0, (DX)(AX*8)
-	VCVTPS2PD 16(BX)(AX*4), Y0
-	VMOVUPD   Y0, 32(DX)(AX*8)
-	ADDQ      $0x08, AX
-	CMPQ      AX, CX
-	JLT       loop
+	PREFETCHT1 2048(BX)(AX*4)
+	VCVTPS2PD  (BX)(AX*4), Y0
+	VMOVUPD    Y0, (DX)(AX*8)
+	VCVTPS2PD  16(BX)(AX*4), Y0
+	VMOVUPD    Y0, 32(DX)(AX*8)
+	ADDQ       $0x08, AX
+	CMPQ       AX, CX
+	JLT        loop
 	VZEROUPPER
 	RET
 

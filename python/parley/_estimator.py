@@ -237,8 +237,9 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
         X = table_of(X) if is_table(X) else X
         allow_nan = allow_nan and not scipy.sparse.issparse(X)
         if reset or (values := self._plain_row(X, allow_nan)) is None:
-            # The rows of a prediction are checked where they are copied, which saves a pass over them.
-            finite = reset and ("allow-nan" if allow_nan else True)
+            finite = "allow-nan" if allow_nan else True
+            if not reset and hasattr(self, "run_") and not self.model_.takes_tables:
+                finite = False  # A Matrix checks its values where it copies them, which saves a pass.
             values = validate_data(self, X, reset=reset, accept_sparse="csr", ensure_all_finite=finite)
         # scikit-learn compares column names only if they are strings.
         numbered = [] if is_table(X) else list(getattr(X, "columns", []))

@@ -12,15 +12,28 @@ import pyarrow as pa
 from ._corpus import Corpus, Form, Parts
 from ._errors import InputError, warn
 from ._matrix import Matrix
-from ._predictor import Part
+from ._predictor import REQUEST_PARTS, Part
 from ._scratch import StrPath
-from ._table import column_of, content_of, is_documents, is_table, readable, size_of, slice_rows, table_of, write_table
+from ._table import (
+    column_of,
+    content_of,
+    fields_of,
+    is_documents,
+    is_table,
+    readable,
+    size_of,
+    slice_rows,
+    table_of,
+    write_table,
+)
 from ._terms import NOT_TRAINED_ON_TEXT, Vocabulary
 
 NEEDS_TABLE = "the model matches columns by name: pass a data frame, an Arrow table, a dict or a path"
-# A table goes to the child process in parts of at most this size.
-MAX_ROWS = 8192
+# A table goes to the child process in parts of at most this size. Each takes half a millisecond beyond its rows.
+MAX_ROWS = 32768
 MAX_BYTES = 4 << 20
+# Measuring a column takes longer than copying a part of it, but the size of these types is known.
+FIXED_WIDTH = {of.id for of in (pa.float32(), pa.float64(), pa.int8(), pa.int16(), pa.int32(), pa.int64(), pa.bool_())}
 # The command warns of an input that is empty in more rows than these.
 FEW_ROWS = 1024
 
@@ -51,18 +64,23 @@ class Rows:
         elif isinstance(self.data, Matrix):
             yield from self.data.parts()
         else:
-            for table in _divided(readable(self.data, self.durations), MAX_ROWS):
+            whole = readable(self.data, self.durations)
+            for table in _divided(whole, min(MAX_ROWS, max(len(whole) // REQUEST_PARTS + 1, MAX_ROWS // 4))):
                 yield Part("table", len(table), [table])
 
 
 def _divided(table: pa.Table, rows: int) -> Iterator[pa.Table]:
-    """Yield parts of at most so many rows. Only a single row can exceed MAX_BYTES."""
+    """Yield parts of at most so many rows. Neither their numbers nor their other cells exceed MAX_BYTES, or one row."""
     if len(table) == 1:
         yield table
         return
+    types = fields_of(table)[1]
+    variable = [i for i, of in enumerate(types) if of.id not in FIXED_WIDTH]
+    row_bytes = sum(of.bit_width for of in types if of.id in FIXED_WIDTH) // 8
+    rows = max(1, min(rows, MAX_BYTES // max(1, row_bytes)))
     for first in range(0, len(table), rows):
         part = slice_rows(table, first, rows)
-        if size_of(part) > MAX_BYTES:
+        if variable and size_of(part.select(variable)) > MAX_BYTES:
             yield from _divided(part, (len(part) + 1) // 2)
         else:
             yield part

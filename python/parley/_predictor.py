@@ -25,7 +25,7 @@ from ._command import binary
 from ._scratch import StrPath, scratch_directory
 
 # The child scores the parts of a request in parallel. Other threads wait for one request, not for a whole input.
-REQUEST_PARTS = min(4 * (os.cpu_count() or 1), 32)
+REQUEST_PARTS = min(4 * (os.process_cpu_count() or 1), 32)
 # A child that is silent for so long is replaced.
 TIMEOUT_SECONDS = 30
 # Arrays begin at cache lines.

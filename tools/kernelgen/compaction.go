@@ -6,6 +6,10 @@ import (
 	"github.com/mmcloughlin/avo/reg"
 )
 
+// streamAhead is how many bytes ahead the kernels prefetch that are the first to read their input, in short calls. The
+// processor's own prefetching starts anew on each page.
+const streamAhead = 2048
+
 // compaction writes the kernels of linalg's compact.go.
 func compaction(c *build.Context) {
 	nonzeros(c)
@@ -56,6 +60,7 @@ func nonzeros(c *build.Context) {
 	pack, count := k.packer()
 	k.eachPosition(func(positions reg.VecVirtual) {
 		x := k.YMM()
+		k.PREFETCHT1(k.at(row, 4).Offset(streamAhead))
 		k.VMASKMOVPS(k.at(row, 4), k.present(positions), x)
 		pack(positions, x, k.op(k.VPCMPEQD, k.op(k.VPADDD, x, x), zero)) // doubling drops the sign
 	}, func() { k.Store(count, k.ReturnIndex(0)) })

@@ -427,6 +427,7 @@ func doubles(c *build.Context) {
 	k = begin(c, "doublesAVX2", "func(dst *float64, x *float32, n int)", "doublesAVX2 sets float64s to float32s.")
 	to, from = k.pointer("dst"), k.pointer("x")
 	k.loop(8, func() {
+		k.PREFETCHT1(k.at(from, 4).Offset(streamAhead))
 		for i := range 2 {
 			y := k.ymm(k.VCVTPS2PD, k.at(from, 4).Offset(16*i))
 			k.VMOVUPD(y, k.at(to, 8).Offset(32*i))
