@@ -238,6 +238,8 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
         allow_nan = allow_nan and not scipy.sparse.issparse(X)
         if reset or (values := self._plain_row(X, allow_nan)) is None:
             finite = "allow-nan" if allow_nan else True
+            if not reset and hasattr(self, "run_") and not self.model_.takes_tables:
+                finite = False  # A Matrix checks its values where it copies them, which saves a pass.
             values = validate_data(self, X, reset=reset, accept_sparse="csr", ensure_all_finite=finite)
         # scikit-learn compares column names only if they are strings.
         numbered = [] if is_table(X) else list(getattr(X, "columns", []))
