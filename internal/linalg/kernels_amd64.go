@@ -232,15 +232,15 @@ func addRows16AVX512(sums *float64, matrix *float32, offsets *uint32, index *uin
 //go:noescape
 func scatterRows16AVX512(sum *float64, row *float64, index *uint32, values *float32, stride int, n int)
 
-// gramRowAVX2 is AddGramRow for 16 columns and n nonzeros. It prefetches the n rows of the matrix that next names.
+// addTransposedAVX2 is Rows.AddTransposedProduct for 16 columns of a matrix and n rows.
 //
 //go:noescape
-func gramRowAVX2(sum *float64, row *float64, matrix *float32, next *uint32, index *uint32, values *float32, stride int, n int)
+func addTransposedAVX2(sums *float64, matrix *float32, offsets *uint32, index *uint32, values *float32, stride int, n int)
 
-// gramRowAVX512 is AddGramRow for 16 columns and n nonzeros. It prefetches the n rows of the matrix that next names.
+// addTransposedAVX512 is Rows.AddTransposedProduct for 16 columns of a matrix and n rows.
 //
 //go:noescape
-func gramRowAVX512(sum *float64, row *float64, matrix *float32, next *uint32, index *uint32, values *float32, stride int, n int)
+func addTransposedAVX512(sums *float64, matrix *float32, offsets *uint32, index *uint32, values *float32, stride int, n int)
 
 // prefetchRowsAVX2 is PrefetchRows for n rows.
 //

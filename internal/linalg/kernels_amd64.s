@@ -2162,31 +2162,31 @@ TEXT ·addRows16AVX2(SB), NOSPLIT, $0-56
 	MOVQ sums+0(FP), SI
 	MOVQ matrix+8(FP), DI
 	MOVQ offsets+16(FP), R8
-	MOVQ stride+40(FP), R10
-	SHLQ $0x02, R10
+	MOVQ stride+40(FP), R9
+	SHLQ $0x02, R9
 	MOVL (R8), AX
 	MOVL (R8)(CX*4), R11
 	SUBQ $0x30, R11
 
 row:
-	MOVL    4(R8), R9
+	MOVL    4(R8), R10
 	VMOVUPD (SI), Y0
 	VMOVUPD 32(SI), Y1
 	VMOVUPD 64(SI), Y2
 	VMOVUPD 96(SI), Y3
-	CMPQ    AX, R9
+	CMPQ    AX, R10
 	JGE     end
 
 nonzero:
 	CMPQ       AX, R11
 	JGE        add
 	MOVL       192(DX)(AX*4), R12
-	IMULQ      R10, R12
+	IMULQ      R9, R12
 	PREFETCHT0 (DI)(R12*1)
 
 add:
 	MOVL         (DX)(AX*4), R12
-	IMULQ        R10, R12
+	IMULQ        R9, R12
 	ADDQ         DI, R12
 	VBROADCASTSS (BX)(AX*4), X4
 	VCVTPS2PD    X4, Y4
@@ -2203,7 +2203,7 @@ add:
 	VMULPD       Y4, Y5, Y5
 	VADDPD       Y5, Y3, Y3
 	INCQ         AX
-	CMPQ         AX, R9
+	CMPQ         AX, R10
 	JLT          nonzero
 
 end:
@@ -2211,7 +2211,7 @@ end:
 	VMOVUPD Y1, 32(SI)
 	VMOVUPD Y2, 64(SI)
 	VMOVUPD Y3, 96(SI)
-	LEAQ    (SI)(R10*2), SI
+	LEAQ    (SI)(R9*2), SI
 	ADDQ    $0x04, R8
 	DECQ    CX
 	JNZ     row
@@ -2267,28 +2267,28 @@ TEXT ·addRows4AVX2(SB), NOSPLIT, $0-56
 	MOVQ sums+0(FP), SI
 	MOVQ matrix+8(FP), DI
 	MOVQ offsets+16(FP), R8
-	MOVQ stride+40(FP), R10
-	SHLQ $0x02, R10
+	MOVQ stride+40(FP), R9
+	SHLQ $0x02, R9
 	MOVL (R8), AX
 	MOVL (R8)(CX*4), R11
 	SUBQ $0x30, R11
 
 row:
-	MOVL    4(R8), R9
+	MOVL    4(R8), R10
 	VMOVUPD (SI), Y0
-	CMPQ    AX, R9
+	CMPQ    AX, R10
 	JGE     end
 
 nonzero:
 	CMPQ       AX, R11
 	JGE        add
 	MOVL       192(DX)(AX*4), R12
-	IMULQ      R10, R12
+	IMULQ      R9, R12
 	PREFETCHT0 (DI)(R12*1)
 
 add:
 	MOVL         (DX)(AX*4), R12
-	IMULQ        R10, R12
+	IMULQ        R9, R12
 	ADDQ         DI, R12
 	VBROADCASTSS (BX)(AX*4), X1
 	VCVTPS2PD    X1, Y1
@@ -2296,12 +2296,12 @@ add:
 	VMULPD       Y1, Y2, Y2
 	VADDPD       Y2, Y0, Y0
 	INCQ         AX
-	CMPQ         AX, R9
+	CMPQ         AX, R10
 	JLT          nonzero
 
 end:
 	VMOVUPD Y0, (SI)
-	LEAQ    (SI)(R10*2), SI
+	LEAQ    (SI)(R9*2), SI
 	ADDQ    $0x04, R8
 	DECQ    CX
 	JNZ     row
@@ -2345,29 +2345,29 @@ TEXT ·addRows16AVX512(SB), NOSPLIT, $0-56
 	MOVQ sums+0(FP), SI
 	MOVQ matrix+8(FP), DI
 	MOVQ offsets+16(FP), R8
-	MOVQ stride+40(FP), R10
-	SHLQ $0x02, R10
+	MOVQ stride+40(FP), R9
+	SHLQ $0x02, R9
 	MOVL (R8), AX
 	MOVL (R8)(CX*4), R11
 	SUBQ $0x30, R11
 
 row:
-	MOVL    4(R8), R9
+	MOVL    4(R8), R10
 	VMOVUPD (SI), Z0
 	VMOVUPD 64(SI), Z1
-	CMPQ    AX, R9
+	CMPQ    AX, R10
 	JGE     end
 
 nonzero:
 	CMPQ       AX, R11
 	JGE        add
 	MOVL       192(DX)(AX*4), R12
-	IMULQ      R10, R12
+	IMULQ      R9, R12
 	PREFETCHT0 (DI)(R12*1)
 
 add:
 	MOVL           (DX)(AX*4), R12
-	IMULQ          R10, R12
+	IMULQ          R9, R12
 	ADDQ           DI, R12
 	VCVTPS2PD.BCST (BX)(AX*4), Z2
 	VCVTPS2PD      (R12), Z3
@@ -2377,13 +2377,13 @@ add:
 	VMULPD         Z2, Z3, Z3
 	VADDPD         Z3, Z1, Z1
 	INCQ           AX
-	CMPQ           AX, R9
+	CMPQ           AX, R10
 	JLT            nonzero
 
 end:
 	VMOVUPD Z0, (SI)
 	VMOVUPD Z1, 64(SI)
-	LEAQ    (SI)(R10*2), SI
+	LEAQ    (SI)(R9*2), SI
 	ADDQ    $0x04, R8
 	DECQ    CX
 	JNZ     row
@@ -2421,141 +2421,116 @@ loop:
 	VZEROUPPER
 	RET
 
-// func gramRowAVX2(sum *float64, row *float64, matrix *float32, next *uint32, index *uint32, values *float32, stride int, n int)
+// func addTransposedAVX2(sums *float64, matrix *float32, offsets *uint32, index *uint32, values *float32, stride int, n int)
 // Requires: AVX, MMX+
-TEXT ·gramRowAVX2(SB), NOSPLIT, $0-64
-	MOVQ    n+56(FP), CX
-	MOVQ    index+32(FP), DX
-	MOVQ    values+40(FP), BX
-	MOVQ    stride+48(FP), SI
-	SHLQ    $0x02, SI
-	MOVQ    sum+0(FP), DI
-	MOVQ    row+8(FP), R8
-	MOVQ    matrix+16(FP), R9
-	MOVQ    next+24(FP), R10
-	VMOVUPD (R8), Y0
-	VMOVUPD 32(R8), Y1
-	VMOVUPD 64(R8), Y2
-	VMOVUPD 96(R8), Y3
-	XORQ    AX, AX
+TEXT ·addTransposedAVX2(SB), NOSPLIT, $0-56
+	MOVQ n+48(FP), CX
+	MOVQ index+24(FP), DX
+	MOVQ values+32(FP), BX
+	MOVQ sums+0(FP), SI
+	MOVQ matrix+8(FP), DI
+	MOVQ offsets+16(FP), R8
+	MOVQ stride+40(FP), R9
+	SHLQ $0x02, R9
+	MOVL (R8), AX
+	MOVL (R8)(CX*4), R11
+	SUBQ $0x30, R11
 
-gather:
-	MOVL         (DX)(AX*4), R11
-	IMULQ        SI, R11
-	PREFETCHT1   (DI)(R11*2)
-	PREFETCHT1   64(DI)(R11*2)
-	VBROADCASTSS (BX)(AX*4), X4
-	VCVTPS2PD    X4, Y4
-	VCVTPS2PD    (R9)(R11*1), Y5
-	VMULPD       Y4, Y5, Y5
-	VADDPD       Y5, Y0, Y0
-	VCVTPS2PD    16(R9)(R11*1), Y5
-	VMULPD       Y4, Y5, Y5
-	VADDPD       Y5, Y1, Y1
-	VCVTPS2PD    32(R9)(R11*1), Y5
-	VMULPD       Y4, Y5, Y5
-	VADDPD       Y5, Y2, Y2
-	VCVTPS2PD    48(R9)(R11*1), Y5
-	VMULPD       Y4, Y5, Y5
-	VADDPD       Y5, Y3, Y3
-	INCQ         AX
-	CMPQ         AX, CX
-	JLT          gather
-	VCVTPD2PSY   Y0, X0
-	VCVTPS2PD    X0, Y0
-	VMOVUPD      Y0, (R8)
-	VCVTPD2PSY   Y1, X1
-	VCVTPS2PD    X1, Y1
-	VMOVUPD      Y1, 32(R8)
-	VCVTPD2PSY   Y2, X2
-	VCVTPS2PD    X2, Y2
-	VMOVUPD      Y2, 64(R8)
-	VCVTPD2PSY   Y3, X3
-	VCVTPS2PD    X3, Y3
-	VMOVUPD      Y3, 96(R8)
-	XORQ         AX, AX
+row:
+	MOVL      4(R8), R10
+	VCVTPS2PD (DI), Y0
+	VCVTPS2PD 16(DI), Y1
+	VCVTPS2PD 32(DI), Y2
+	VCVTPS2PD 48(DI), Y3
+	CMPQ      AX, R10
+	JGE       end
 
-loop:
-	MOVL         (R10)(AX*4), R8
-	IMULQ        SI, R8
-	PREFETCHT1   (R9)(R8*1)
-	MOVL         (DX)(AX*4), R8
-	IMULQ        SI, R8
+nonzero:
+	CMPQ       AX, R11
+	JGE        add
+	MOVL       192(DX)(AX*4), R12
+	IMULQ      R9, R12
+	PREFETCHT0 (SI)(R12*2)
+	PREFETCHT0 64(SI)(R12*2)
+
+add:
+	MOVL         (DX)(AX*4), R12
+	IMULQ        R9, R12
 	VBROADCASTSS (BX)(AX*4), X4
 	VCVTPS2PD    X4, Y4
 	VMULPD       Y4, Y0, Y5
-	VADDPD       (DI)(R8*2), Y5, Y5
-	VMOVUPD      Y5, (DI)(R8*2)
+	VADDPD       (SI)(R12*2), Y5, Y5
+	VMOVUPD      Y5, (SI)(R12*2)
 	VMULPD       Y4, Y1, Y5
-	VADDPD       32(DI)(R8*2), Y5, Y5
-	VMOVUPD      Y5, 32(DI)(R8*2)
+	VADDPD       32(SI)(R12*2), Y5, Y5
+	VMOVUPD      Y5, 32(SI)(R12*2)
 	VMULPD       Y4, Y2, Y5
-	VADDPD       64(DI)(R8*2), Y5, Y5
-	VMOVUPD      Y5, 64(DI)(R8*2)
+	VADDPD       64(SI)(R12*2), Y5, Y5
+	VMOVUPD      Y5, 64(SI)(R12*2)
 	VMULPD       Y4, Y3, Y4
-	VADDPD       96(DI)(R8*2), Y4, Y4
-	VMOVUPD      Y4, 96(DI)(R8*2)
-	ADDQ         $0x01, AX
-	CMPQ         AX, CX
-	JLT          loop
+	VADDPD       96(SI)(R12*2), Y4, Y4
+	VMOVUPD      Y4, 96(SI)(R12*2)
+	INCQ         AX
+	CMPQ         AX, R10
+	JLT          nonzero
+
+end:
+	ADDQ R9, DI
+	ADDQ $0x04, R8
+	DECQ CX
+	JNZ  row
 	VZEROUPPER
 	RET
 
-// func gramRowAVX512(sum *float64, row *float64, matrix *float32, next *uint32, index *uint32, values *float32, stride int, n int)
+// func addTransposedAVX512(sums *float64, matrix *float32, offsets *uint32, index *uint32, values *float32, stride int, n int)
 // Requires: AVX, AVX512F, MMX+
-TEXT ·gramRowAVX512(SB), NOSPLIT, $0-64
-	MOVQ    n+56(FP), CX
-	MOVQ    index+32(FP), DX
-	MOVQ    values+40(FP), BX
-	MOVQ    stride+48(FP), SI
-	SHLQ    $0x02, SI
-	MOVQ    sum+0(FP), DI
-	MOVQ    row+8(FP), R8
-	MOVQ    matrix+16(FP), R9
-	MOVQ    next+24(FP), R10
-	VMOVUPD (R8), Z0
-	VMOVUPD 64(R8), Z1
-	XORQ    AX, AX
+TEXT ·addTransposedAVX512(SB), NOSPLIT, $0-56
+	MOVQ n+48(FP), CX
+	MOVQ index+24(FP), DX
+	MOVQ values+32(FP), BX
+	MOVQ sums+0(FP), SI
+	MOVQ matrix+8(FP), DI
+	MOVQ offsets+16(FP), R8
+	MOVQ stride+40(FP), R9
+	SHLQ $0x02, R9
+	MOVL (R8), AX
+	MOVL (R8)(CX*4), R11
+	SUBQ $0x30, R11
 
-gather:
-	MOVL           (DX)(AX*4), R11
-	IMULQ          SI, R11
-	PREFETCHT1     (DI)(R11*2)
-	PREFETCHT1     64(DI)(R11*2)
-	VCVTPS2PD.BCST (BX)(AX*4), Z2
-	VCVTPS2PD      (R9)(R11*1), Z3
-	VMULPD         Z2, Z3, Z3
-	VADDPD         Z3, Z0, Z0
-	VCVTPS2PD      32(R9)(R11*1), Z3
-	VMULPD         Z2, Z3, Z3
-	VADDPD         Z3, Z1, Z1
-	INCQ           AX
-	CMPQ           AX, CX
-	JLT            gather
-	VCVTPD2PS      Z0, Y0
-	VCVTPS2PD      Y0, Z0
-	VMOVUPD        Z0, (R8)
-	VCVTPD2PS      Z1, Y1
-	VCVTPS2PD      Y1, Z1
-	VMOVUPD        Z1, 64(R8)
-	XORQ           AX, AX
+row:
+	MOVL      4(R8), R10
+	VCVTPS2PD (DI), Z0
+	VCVTPS2PD 32(DI), Z1
+	CMPQ      AX, R10
+	JGE       end
 
-loop:
-	MOVL           (R10)(AX*4), R8
-	IMULQ          SI, R8
-	PREFETCHT1     (R9)(R8*1)
-	MOVL           (DX)(AX*4), R8
-	IMULQ          SI, R8
+nonzero:
+	CMPQ       AX, R11
+	JGE        add
+	MOVL       192(DX)(AX*4), R12
+	IMULQ      R9, R12
+	PREFETCHT0 (SI)(R12*2)
+	PREFETCHT0 64(SI)(R12*2)
+
+add:
+	MOVL           (DX)(AX*4), R12
+	IMULQ          R9, R12
 	VCVTPS2PD.BCST (BX)(AX*4), Z2
 	VMULPD         Z2, Z0, Z3
-	VADDPD         (DI)(R8*2), Z3, Z3
-	VMOVUPD        Z3, (DI)(R8*2)
+	VADDPD         (SI)(R12*2), Z3, Z3
+	VMOVUPD        Z3, (SI)(R12*2)
 	VMULPD         Z2, Z1, Z2
-	VADDPD         64(DI)(R8*2), Z2, Z2
-	VMOVUPD        Z2, 64(DI)(R8*2)
-	ADDQ           $0x01, AX
-	CMPQ           AX, CX
-	JLT            loop
+	VADDPD         64(SI)(R12*2), Z2, Z2
+	VMOVUPD        Z2, 64(SI)(R12*2)
+	INCQ           AX
+	CMPQ           AX, R10
+	JLT            nonzero
+
+end:
+	ADDQ R9, DI
+	ADDQ $0x04, R8
+	DECQ CX
+	JNZ  row
 	VZEROUPPER
 	RET
 

@@ -115,25 +115,23 @@ func TestAddProductOfSomeRows(t *testing.T) {
 	}
 }
 
-func TestGramRow(t *testing.T) {
+func TestAddTransposedProduct(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 4))
 	offsets, index, values := []uint32{0, 1, 1, 5, 7}, []uint32{3, 0, 4, 8, 9, 4, 9}, Singles(drawMatrix(rng, 7))
 	rows := NewRows(offsets, index, values)
 	for _, width := range []int{3, 8, 16, 20, 48} {
-		matrix, sum := Singles(drawMatrix(rng, 10*width)), drawMatrix(rng, 10*width)
-		wantSum := slices.Clone(sum)
+		matrix, got := Singles(drawMatrix(rng, rows.Len()*width)), drawMatrix(rng, 10*width)
+		want := slices.Clone(got)
+		rows.AddTransposedProduct(got, matrix, width)
 		for i := range rows.Len() {
-			y, lo, hi := drawMatrix(rng, width), offsets[i], offsets[i+1]
-			wantY := slices.Clone(y)
-			rows.AddGramRow(sum, y, i, matrix, 1)
-			portably(func() {
-				AddRows(wantY, index[lo:hi], values[lo:hi], matrix)
-				wantY = Doubles(Singles(wantY))
-				ScatterRows(wantSum, index[lo:hi], values[lo:hi], wantY)
-			})
-			if !slices.Equal(y, wantY) || !slices.Equal(sum, wantSum) {
-				t.Errorf("width %d, row %d: other bits than the portable kernels", width, i)
+			for j := offsets[i]; j < offsets[i+1]; j++ {
+				for k := range width {
+					want[int(index[j])*width+k] += product(values[j], matrix[i*width+k])
+				}
 			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("width %d: other bits than the loop", width)
 		}
 	}
 }
@@ -193,8 +191,8 @@ func BenchmarkRows(b *testing.B) {
 	})
 }
 
-// BenchmarkGramRow100k has Zipf's law over 100,000 columns, whose matrices exceed the cache of a core.
-func BenchmarkGramRow100k(b *testing.B) {
+// BenchmarkAddTransposed100k has Zipf's law over 100,000 columns, whose matrices exceed the cache of a core.
+func BenchmarkAddTransposed100k(b *testing.B) {
 	rng := rand.New(rand.NewPCG(7, 8))
 	const d, n, nonzeros = 100_000, 16, 1 << 21
 	offsets, index := []uint32{0}, make([]uint32, nonzeros)
@@ -205,11 +203,9 @@ func BenchmarkGramRow100k(b *testing.B) {
 		}
 	}
 	rows := NewRows(offsets, index, Singles(drawMatrix(rng, nonzeros)))
-	matrix, sum := Singles(drawMatrix(rng, d*n)), make([]float64, d*n)
+	matrix, sum := Singles(drawMatrix(rng, rows.Len()*n)), make([]float64, d*n)
 	for b.Loop() {
-		for i := range rows.Len() {
-			rows.AddGramRow(sum, make([]float64, n), i, matrix, 1)
-		}
+		rows.AddTransposedProduct(sum, matrix, n)
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/nonzeros, "ns/nonzero")
 }

@@ -49,21 +49,21 @@ func (r Rows) AddProduct(sums []float64, lo, hi int, matrix []float32, width int
 	}
 }
 
-// AddGramRow adds weight·xᵀ·x·matrix to sum for row i, x. Both matrices are as wide as y:
+// AddTransposedProduct adds the product of the transposed rows and a matrix of some width to sums. The matrix has as
+// many rows, and sums has one for each column. The products are exact and added nonzero by nonzero:
 //
-//	y = weight·float32(y + x·matrix) in float32, with the product as in AddProduct
-//	sum += xᵀ·y, as in ScatterRows
-func (r Rows) AddGramRow(sum, y []float64, i int, matrix []float32, weight float32) {
-	if r.columns*len(y) > min(len(matrix), len(sum)) {
+//	sums[index[j]*width+k] += float64(values[j]) * float64(matrix[i*width+k])
+func (r Rows) AddTransposedProduct(sums []float64, matrix []float32, width int) {
+	if r.columns*width > len(sums) || len(matrix) != r.Len()*width {
 		panic(badLength)
 	}
-	lo, hi := r.offsets[i], r.offsets[i+1]
-	if weight == 1 && simdGramRow(sum, y, r.index[lo:], r.values[lo:hi], matrix) {
+	if r.Len() == 0 || r.columns == 0 || simdAddTransposed(sums, r, matrix, width) {
 		return
 	}
-	r.AddProduct(y, i, i+1, matrix, len(y))
-	for k, x := range y {
-		y[k] = float64(float32(weight * float32(x)))
+	var row []float64
+	for i := range r.Len() {
+		lo, hi := r.offsets[i], r.offsets[i+1]
+		row = AppendDoubles(row[:0], matrix[i*width:][:width])
+		ScatterRows(sums, r.index[lo:hi], r.values[lo:hi], row)
 	}
-	ScatterRows(sum, r.index[lo:hi], r.values[lo:hi], y)
 }

@@ -153,19 +153,16 @@ func simdScatterRows(sum []float64, index []uint32, values []float32, row []floa
 	return done
 }
 
-// simdGramRow reports whether the kernels have done all the work. index extends beyond this row into the next ones,
-// whose matrix rows are prefetched.
-func simdGramRow(sum, y []float64, index []uint32, values, matrix []float32) bool {
-	n := len(values)
-	if !useSIMD || n == 0 || len(y)%16 != 0 {
+// simdAddTransposed reports whether the kernels have done all the work.
+func simdAddTransposed(sums []float64, r Rows, matrix []float32, width int) bool {
+	if !useSIMD || width%16 != 0 {
 		return false
 	}
-	next := &index[min(n, len(index)-n)]
-	for k := 0; k < len(y); k += 16 {
+	for k := 0; k < width; k += 16 {
 		if useAVX512 {
-			gramRowAVX512(&sum[k], &y[k], &matrix[k], next, &index[0], &values[0], len(y), n)
+			addTransposedAVX512(&sums[k], &matrix[k], &r.offsets[0], &r.index[0], &r.values[0], width, r.Len())
 		} else {
-			gramRowAVX2(&sum[k], &y[k], &matrix[k], next, &index[0], &values[0], len(y), n)
+			addTransposedAVX2(&sums[k], &matrix[k], &r.offsets[0], &r.index[0], &r.values[0], width, r.Len())
 		}
 	}
 	return true

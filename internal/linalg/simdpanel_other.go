@@ -2,7 +2,7 @@
 
 package linalg
 
-func simdGramRow(sum, y []float64, index []uint32, values, matrix []float32) bool { return false }
+func simdAddTransposed(sums []float64, r Rows, matrix []float32, width int) bool { return false }
 
 // PrefetchRows does nothing on this processor.
 func PrefetchRows(matrix []float32, index []uint32, width int) {}

@@ -16,9 +16,12 @@ import (
 // The last passes of training measure each singular value σ as ‖A·v‖, with the vector v that is saved. So the squared
 // norms of the projections of all training rows add up to Σσ².
 
-// recordedKeys is the number of parameters from which Σσ² replaces a pass with the model. A smaller model is quick to
-// read. It is also more likely to explain nearly all of its rows, and float32 values of σ are too coarse for the rest.
-const recordedKeys = 1 << 20
+// Σσ² replaces a pass with a model of so many parameters, or so many columns. A smaller model is quick to read and to
+// apply. It is also more likely to explain nearly all of its rows, and float32 values of σ are too coarse for the rest.
+const (
+	recordedKeys    = 1 << 20
+	recordedColumns = 1 << 13
+)
 
 // RecordsFit reports whether a large model has decomposed exactly the rows that a job evaluates. A centered model would
 // also need the mean of each column, and the singular values of an update include the rows of the earlier model.
@@ -27,7 +30,8 @@ const recordedKeys = 1 << 20
 // model.init.
 func (m *Model) RecordsFit(p *plan.Plan) bool {
 	j := p.Job
-	return p.Keys >= recordedKeys && !j.Model.Center && j.Model.Init == "" && p.Scaling == nil && j.Run.WeightsSVD()
+	large := p.Keys >= recordedKeys || p.Train.Columns >= recordedColumns
+	return large && !j.Model.Center && j.Model.Init == "" && p.Scaling == nil && j.Run.WeightsSVD()
 }
 
 // AddUnfitted adds rows of which nothing is explained.

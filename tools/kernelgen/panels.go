@@ -182,8 +182,8 @@ func sparseRows(c *build.Context) {
 	}
 	addRows(c, 16, true)
 	scatterRows(c, 16, true)
-	gramRow(c, false)
-	gramRow(c, true)
+	addTransposed(c, false)
+	addTransposed(c, true)
 	prefetchMatrixRows(c)
 }
 
@@ -235,38 +235,64 @@ func (k *row) scatter(to operand.Mem, y []reg.VecVirtual) {
 	}
 }
 
-// prefetchDistance is how many nonzeros ahead addRows prefetches the rows of the matrix.
+// rows is a kernel over several sparse rows, with a matrix of float32s and sums of float64s of the same width.
+type rows struct {
+	*row
+	sums, matrix, offsets reg.Register
+}
+
+func beginRows(c *build.Context, name string, wide bool, doc string) *rows {
+	const signature = "func(sums *float64, matrix *float32, offsets, index *uint32, values *float32, stride, n int)"
+	k := &rows{row: &row{panel: &panel{begin(c, name, signature, doc), true, wide}}}
+	k.columns, k.values = k.pointer("index"), k.pointer("values")
+	k.sums, k.matrix, k.offsets = k.pointer("sums"), k.pointer("matrix"), k.pointer("offsets")
+	k.stride = k.strides("stride", 4)
+	return k
+}
+
+// prefetchDistance is how many nonzeros ahead eachRow prefetches.
 const prefetchDistance = 48
 
-func addRows(c *build.Context, columns int, wide bool) {
-	name := fmt.Sprintf("addRows%d%s", columns, instructionSet(wide))
-	k := &row{panel: &panel{begin(c, name, "func(sums *float64, matrix *float32, offsets, index *uint32, values *float32, stride, n int)",
-		fmt.Sprintf("%s is Rows.AddProduct for %d columns of a matrix and n rows.", name, columns)), true, wide}}
-	k.columns, k.values = k.pointer("index"), k.pointer("values")
-	sums, matrix, offsets, last := k.pointer("sums"), k.pointer("matrix"), k.pointer("offsets"), k.GP64()
-	k.stride = k.strides("stride", 4)
-	k.MOVL(operand.Mem{Base: offsets}, k.index.As32())
+// eachRow writes the loops over rows and nonzeros. prefetch gets the offset in the matrix for a later nonzero.
+func (k *rows) eachRow(begin func(), prefetch func(ahead reg.Register), nonzero, end func()) {
+	last := k.GP64()
+	k.MOVL(operand.Mem{Base: k.offsets}, k.index.As32())
 	// The nonzeros before this one have another prefetchDistance after them.
-	prefetched := k.loadUint32(operand.Mem{Base: offsets, Index: k.count, Scale: 4})
+	prefetched := k.loadUint32(operand.Mem{Base: k.offsets, Index: k.count, Scale: 4})
 	k.SUBQ(operand.U8(prefetchDistance), prefetched)
 	k.Label("row")
-	k.MOVL(operand.Mem{Base: offsets, Disp: 4}, last.As32())
-	acc := k.loadDoubles(sums, columns)
+	k.MOVL(operand.Mem{Base: k.offsets, Disp: 4}, last.As32())
+	begin()
 	k.jumpIf(k.JGE, k.index, last, "end")
 	k.Label("nonzero")
 	k.jumpIf(k.JGE, k.index, prefetched, "add")
 	ahead := k.loadUint32(k.at(k.columns, 4).Offset(4 * prefetchDistance))
 	k.IMULQ(k.stride, ahead)
-	k.PREFETCHT0(operand.Mem{Base: matrix, Index: ahead, Scale: 1})
+	prefetch(ahead)
 	k.Label("add")
-	k.gather(acc, operand.Mem{Base: k.here(matrix)})
+	nonzero()
 	k.countUp(k.index, last, "nonzero")
 	k.Label("end")
-	k.storeAll(k.VMOVUPD, sums, acc...)
-	k.LEAQ(operand.Mem{Base: sums, Index: k.stride, Scale: 2}, sums)
-	k.ADDQ(operand.U8(4), offsets)
+	end()
+	k.ADDQ(operand.U8(4), k.offsets)
 	k.countDown(k.count, "row")
 	k.finish()
+}
+
+func addRows(c *build.Context, columns int, wide bool) {
+	name := fmt.Sprintf("addRows%d%s", columns, instructionSet(wide))
+	k := beginRows(c, name, wide, fmt.Sprintf("%s is Rows.AddProduct for %d columns of a matrix and n rows.", name, columns))
+	var acc []reg.VecVirtual
+	k.eachRow(func() {
+		acc = k.loadDoubles(k.sums, columns)
+	}, func(ahead reg.Register) {
+		k.PREFETCHT0(operand.Mem{Base: k.matrix, Index: ahead, Scale: 1})
+	}, func() {
+		k.gather(acc, operand.Mem{Base: k.here(k.matrix)})
+	}, func() {
+		k.storeAll(k.VMOVUPD, k.sums, acc...)
+		k.LEAQ(operand.Mem{Base: k.sums, Index: k.stride, Scale: 2}, k.sums)
+	})
 }
 
 func scatterRows(c *build.Context, columns int, wide bool) {
@@ -276,33 +302,22 @@ func scatterRows(c *build.Context, columns int, wide bool) {
 	k.loop(1, func() { k.scatter(operand.Mem{Base: k.here(sum)}, y) }, nil)
 }
 
-// gramRow has a loop that gathers and one that scatters. Each prefetches what the other one needs next.
-func gramRow(c *build.Context, wide bool) {
-	name := "gramRow" + instructionSet(wide)
-	k := beginRow(c, name, "sum, row *float64, matrix *float32, next *uint32", 4, wide,
-		name+" is AddGramRow for 16 columns and n nonzeros. It prefetches the n rows of the matrix that next names.")
-	sum, row, matrix, next := k.pointer("sum"), k.pointer("row"), k.pointer("matrix"), k.pointer("next")
-	y := k.loadDoubles(row, 16)
-	k.XORQ(k.index, k.index)
-	k.Label("gather")
-	at := k.offset(k.columns)
-	k.PREFETCHT1(operand.Mem{Base: sum, Index: at, Scale: 2})
-	k.PREFETCHT1(operand.Mem{Base: sum, Index: at, Scale: 2, Disp: 64})
-	k.gather(y, operand.Mem{Base: matrix, Index: at, Scale: 1})
-	k.countUp(k.index, k.count, "gather")
-	for i := range y {
-		single, round := k.XMM(), k.VCVTPD2PSY
-		if wide {
-			single, round = k.YMM(), k.VCVTPD2PS
+func addTransposed(c *build.Context, wide bool) {
+	name := "addTransposed" + instructionSet(wide)
+	k := beginRows(c, name, wide, name+" is Rows.AddTransposedProduct for 16 columns of a matrix and n rows.")
+	y := make([]reg.VecVirtual, 16*8/k.bytes())
+	k.eachRow(func() {
+		for i := range y {
+			y[i] = into(k.register(), k.VCVTPS2PD, operand.Mem{Base: k.matrix, Disp: k.bytes() / 2 * i})
 		}
-		round(y[i], single)
-		k.VCVTPS2PD(single, y[i])
-		k.VMOVUPD(y[i], operand.Mem{Base: row, Disp: k.bytes() * i})
-	}
-	k.loop(1, func() {
-		k.PREFETCHT1(operand.Mem{Base: matrix, Index: k.offset(next), Scale: 1})
-		k.scatter(operand.Mem{Base: sum, Index: k.offset(k.columns), Scale: 2}, y)
-	}, nil)
+	}, func(ahead reg.Register) {
+		k.PREFETCHT0(operand.Mem{Base: k.sums, Index: ahead, Scale: 2})
+		k.PREFETCHT0(operand.Mem{Base: k.sums, Index: ahead, Scale: 2, Disp: 64})
+	}, func() {
+		k.scatter(operand.Mem{Base: k.sums, Index: k.offset(k.columns), Scale: 2}, y)
+	}, func() {
+		k.ADDQ(k.stride, k.matrix)
+	})
 }
 
 func prefetchMatrixRows(c *build.Context) {

@@ -23,87 +23,99 @@ import (
 // With model.center, A stands for the rows minus their mean μ, which would be dense. So each row of Y = A·P starts from
 // center.shift = -μᵀP, center.total collects minus the sum of Y's rows, and finish adds μ times that total.
 
-// gramMultiplier multiplies panels by the Gram matrix AᵀA of a worker's rows A. It caches as many of the last shards as
-// fit in memory, both by row and by column. For those it can sum each row of the product in place, whereas the other
-// shards must scatter their additions over the whole product.
+// gramMultiplier multiplies panels by the Gram matrix AᵀA of a worker's rows A. If the rows are few, it also has them by
+// column, and sums each row of the product in place. Otherwise the shards scatter their additions over the whole
+// product. The sums have the same order either way.
 type gramMultiplier struct {
 	// plan says which rows are trained on.
 	plan *plan.Plan
-	// shards are the worker's shards that are not cached, which each pass loads again.
+	// cached has the first of the worker's shards, or all of them as one if columns is set.
+	cached []weightedRows
+	// shards are the others, which each pass loads again.
 	shards []param.ShardID
-	// rows has the training rows of the cached shards.
-	rows linalg.Rows
-	// columns is the transpose of rows. It is the zero value if there are none.
-	columns linalg.Rows
-	// weights has the sample weight of each of these rows.
-	weights []float32
+	// columns is the transpose of all rows, or nil.
+	columns *linalg.Rows
 	// rowProducts is the memory of halfProduct.rowProducts, for all stripes of a panel.
 	rowProducts []float32
 	// matrix is AᵀA itself, once beginNarrow has formed it.
 	matrix *gramMatrix
 }
 
-// cachedRowBytes is the memory for cached rows that a trainer spends for each core, unless hostWorkers.cacheLimit has a
-// reason for another amount. Their transpose takes as much again. More would speed up the passes of larger data, at the
-// price of memory.
-const cachedRowBytes = 32 << 20
+// weightedRows are some rows of A.
+type weightedRows struct {
+	linalg.Rows
+	// weights has the sample weight of each row, and 0 for one that is held out.
+	weights []float32
+	// training is the number of rows that are not held out.
+	training int64
+}
 
-// maxCachedColumns is the number of columns above which a worker caches all of its rows or none. A few rows would not
-// repay the sweep over so many columns of their transpose.
-const maxCachedColumns = 1 << 16
+func newWeightedRows(p *plan.Plan, rows *batch.CSR) weightedRows {
+	w := weightedRows{Rows: linalg.NewRows(rows.Offsets, rows.Columns, rows.Values), weights: make([]float32, rows.Rows())}
+	trains := p.Members(plan.SetTrain, rows.FirstRow, rows.Folds)
+	for i := range w.weights {
+		if trains(i) {
+			w.weights[i] = float32(rowWeight(p, rows, i))
+			w.training++
+		}
+	}
+	return w
+}
 
-// newGramMultiplier reads and caches shards, up to most bytes.
-func newGramMultiplier(p *plan.Plan, a trainer.Assignment, most int64) (*gramMultiplier, error) {
+// cacheLimits are the most bytes of its rows that a worker keeps.
+type cacheLimits struct {
+	// byRow is the limit for rows alone.
+	byRow int64
+	// byColumn is the limit for rows with their transpose, which takes as much again.
+	byColumn int64
+}
+
+// newGramMultiplier reads and caches the worker's shards, unless the first one suggests that they exceed the limits.
+// Caching a small part of them would not be worth its memory.
+func newGramMultiplier(p *plan.Plan, a trainer.Assignment, most cacheLimits) (*gramMultiplier, error) {
 	g := &gramMultiplier{plan: p, shards: p.Pass(a.Worker())}
-	var last []*batch.CSR // the cached shards, in reverse order
-	for n := len(g.shards); n > 0 && most > 0; n-- {
-		rows, err := a.Load(g.shards[n-1], nil)
+	room := max(most.byRow, most.byColumn)
+	var loaded []*batch.CSR
+	var bytes int64
+	for len(g.shards) > 0 && room > 0 {
+		rows, err := a.Load(g.shards[0], nil)
 		if err != nil {
 			return nil, err
 		}
-		most -= rows.Bytes()
-		if most < 0 {
+		bytes += rows.Bytes()
+		if bytes > room || loaded == nil && bytes*int64(len(g.shards)) > room {
 			break
 		}
-		last = append(last, rows)
-		g.shards = g.shards[:n-1]
+		loaded = append(loaded, rows)
+		g.cached = append(g.cached, newWeightedRows(p, rows))
+		g.shards = g.shards[1:]
 	}
-	rows := 0
-	nonzeros := 0
-	for _, some := range last {
-		rows = rows + some.Rows()
-		nonzeros = nonzeros + len(some.Columns)
-	}
-	all := batch.CSR{
-		Offsets: make([]uint32, 1, rows+1),
-		Columns: make([]uint32, 0, nonzeros),
-		Values:  make([]float32, 0, nonzeros),
-	}
-	for _, rows := range slices.Backward(last) {
-		g.add(&all, rows)
-	}
-	g.rows = linalg.NewRows(all.Offsets, all.Columns, all.Values)
-	if g.rows.Len() > 0 { // an empty transpose would still take 4 bytes for each column
-		g.columns = linalg.NewRows(all.Transposed(int(p.Train.Columns)))
+	if loaded != nil && len(g.shards) == 0 && bytes <= most.byColumn {
+		g.transpose(loaded)
 	}
 	return g, nil
 }
 
-// add appends those of the rows that belong to the training set.
-func (g *gramMultiplier) add(to, rows *batch.CSR) {
-	// trains(i) reports whether row i is trained on, and not held out. That follows from the row's number, or from its
-	// fold under data.split.
-	trains := g.plan.Members(plan.SetTrain, rows.FirstRow, rows.Folds)
-	for i := range rows.Rows() {
-		if lo, hi := rows.Offsets[i], rows.Offsets[i+1]; trains(i) {
-			to.Columns = append(to.Columns, rows.Columns[lo:hi]...)
-			to.Values = append(to.Values, rows.Values[lo:hi]...)
-			g.weights = append(g.weights, float32(rowWeight(g.plan, rows, i)))
-			// lsi has no labels, but a CSR has one for each row.
-			to.Labels = append(to.Labels, 0)
-			to.Offsets = append(to.Offsets, uint32(len(to.Columns)))
-		}
+// transpose joins the cached shards, and sets g.columns.
+func (g *gramMultiplier) transpose(shards []*batch.CSR) {
+	nonzeros := 0
+	for _, rows := range shards {
+		nonzeros += len(rows.Columns)
 	}
+	all := batch.CSR{Offsets: []uint32{0}, Columns: make([]uint32, 0, nonzeros), Values: make([]float32, 0, nonzeros)}
+	var joined weightedRows
+	for i, rows := range shards {
+		for _, end := range rows.Offsets[1:] {
+			all.Offsets = append(all.Offsets, uint32(len(all.Columns))+end)
+		}
+		all.Columns = append(all.Columns, rows.Columns...)
+		all.Values = append(all.Values, rows.Values...)
+		joined.weights = append(joined.weights, g.cached[i].weights...)
+		joined.training += g.cached[i].training
+	}
+	joined.Rows = linalg.NewRows(all.Offsets, all.Columns, all.Values)
+	g.cached = []weightedRows{joined}
+	g.columns = new(linalg.NewRows(all.Transposed(int(g.plan.Train.Columns))))
 }
 
 // rowWeight returns the sample weight of a row. The row counts that many times in AᵀA and in the mean. Jobs from older
@@ -126,25 +138,26 @@ type stripe struct {
 	words int
 }
 
-// store sets n columns of some rows, starting at row first and column from.
+// store sets n columns of some rows, starting at row first and column from. Those beyond the width are padding.
 func (s stripe) store(first, from, n int, sums []float64) {
+	used := min(n, s.width-from)
 	if n == s.width { // the rows are contiguous
-		n = len(sums)
+		n, used = len(sums), len(sums)
 	}
 	for row := range slices.Chunk(sums, n) {
 		// Round converts the sums to float32, whereas AppendWords stores each float64 exactly, in two float32 words.
 		if to := s.part[(first*s.width+from)*s.words:]; s.words == 1 {
-			linalg.Round(to[:n], row)
+			linalg.Round(to[:used], row[:used])
 		} else {
-			linalg.AppendWords(to[:0], row)
+			linalg.AppendWords(to[:0], row[:used])
 		}
 		first++
 	}
 }
 
-// halfProduct is a product AᵀA·P in which the cached rows have yet to be multiplied by Aᵀ. P is a stripe of the panel.
-// Stopping halfway lets a trainer finish and send the product range by range. A·P is rounded to float32, and sums are
-// in float64.
+// halfProduct is a product AᵀA·P in which, if the worker has its rows by column, A·P has yet to be multiplied by Aᵀ. P
+// is a stripe of the panel. Stopping halfway lets a trainer finish and send the product range by range. A·P is rounded
+// to float32, and sums are in float64.
 type halfProduct struct {
 	// gramMultiplier has the rows A.
 	*gramMultiplier
@@ -154,11 +167,11 @@ type halfProduct struct {
 	n int
 	// center has the corrections for model.center.
 	center centering
-	// trainingRows is the number of rows in the product, cached or not.
+	// trainingRows is the number of rows in the product.
 	trainingRows int64
-	// rowProducts is A·P of the cached rows, with each row times its weight.
+	// rowProducts is A·P with each row times its weight, if sum is nil.
 	rowProducts []float32
-	// sum is AᵀA·P of the other rows, or nil if there are none.
+	// sum is AᵀA·P, or nil if the worker has its rows by column.
 	sum []float64
 }
 
@@ -167,28 +180,20 @@ type halfProduct struct {
 // those n columns, row by row, and from is the place of the first in the whole panel.
 func (g *gramMultiplier) begin(a trainer.Assignment, mean []float64, panel []float32, from, n int,
 	sums *trainer.BufferPool[float64]) (*halfProduct, error) {
-	x := &halfProduct{
-		gramMultiplier: g,
-		from:           from,
-		n:              n,
-		center:         newCentering(mean, panel, n),
-		trainingRows:   int64(g.rows.Len()),
-	}
-	if len(g.shards) > 0 {
+	x := &halfProduct{gramMultiplier: g, from: from, n: n, center: newCentering(mean, panel, n)}
+	if g.columns == nil {
 		x.sum = sums.Get(len(panel))
-		if err := x.scatter(a, panel); err != nil {
-			return nil, err
-		}
+		return x, x.scatter(a, panel)
 	}
-	if from == 0 || x.sum != nil { // a product with other rows is finished before the next stripe begins
+	if from == 0 {
 		g.rowProducts = g.rowProducts[:0]
 	}
 	at := len(g.rowProducts)
-	size := g.rows.Len() * n
+	size := g.cached[0].Len() * n
 	g.rowProducts = slices.Grow(g.rowProducts, size)[:at+size]
 	x.rowProducts = g.rowProducts[at:]
 	// Compute runs the function at once, and marks the trainer as busy meanwhile, so that it is not taken for stalled.
-	a.Compute(func() { x.multiplyCached(panel) })
+	a.Compute(func() { x.multiplyRows(x.rowProducts, g.cached[0], panel) })
 	return x, nil
 }
 
@@ -205,30 +210,24 @@ func (g *gramMultiplier) beginNarrow(a trainer.Assignment, mean []float64, panel
 	return x, nil
 }
 
-// scatter adds AᵀA·P of the shards that are not cached to x.sum.
+// scatter adds AᵀA·P to x.sum, shard by shard.
 func (x *halfProduct) scatter(a trainer.Assignment, panel []float32) error {
+	var products []float32
+	add := func(rows weightedRows) {
+		products = buffer.Resize(products, rows.Len()*x.n)
+		x.multiplyRows(products, rows, panel)
+		rows.AddTransposedProduct(x.sum, products, x.n)
+	}
+	for _, rows := range x.cached {
+		a.Compute(func() { add(rows) })
+	}
 	var spare batch.RowBuffer
-	y := make([]float64, x.n)
 	for _, id := range x.shards {
 		rows, err := a.Load(id, &spare)
 		if err != nil {
 			return err
 		}
-		a.Compute(func() {
-			matrix := linalg.NewRows(rows.Offsets, rows.Columns, rows.Values)
-			trains := x.plan.Members(plan.SetTrain, rows.FirstRow, rows.Folds)
-			for i := range rows.Rows() {
-				if trains(i) {
-					clear(y)
-					copy(y, x.center.shift)
-					// For the row a, this sets y to weight·(y + a·P), which is its row of Y, and adds aᵀ·y to x.sum.
-					// Without centering, shift and total are empty.
-					matrix.AddGramRow(x.sum, y, i, panel, float32(rowWeight(x.plan, rows, i)))
-					linalg.AddScaled(x.center.total, y[:len(x.center.total)], -1)
-					x.trainingRows++
-				}
-			}
-		})
+		a.Compute(func() { add(newWeightedRows(x.plan, rows)) })
 	}
 	return nil
 }
@@ -243,31 +242,35 @@ func (b *sumBuffer) rows(n, lo, end int) (sums []float64, hi int) {
 	return sums, hi
 }
 
-// multiplyCached sets x.rowProducts to A·P for the cached rows, with each row times its weight.
-func (x *halfProduct) multiplyCached(panel []float32) {
+// multiplyRows sets dst to A·P for some rows, with each row times its weight, and counts them in x.
+func (x *halfProduct) multiplyRows(dst []float32, rows weightedRows, panel []float32) {
 	n := x.n
-	parallelRows(x.rows.Len(), func(lo, end int) {
+	parallelRows(rows.Len(), func(lo, end int) {
 		var memory sumBuffer
 		for lo < end {
 			sums, hi := memory.rows(n, lo, end)
 			for i := 0; i < len(sums) && x.center.shift != nil; i += n {
 				copy(sums[i:], x.center.shift)
 			}
-			x.rows.AddProduct(sums, lo, hi, panel, n)
-			linalg.Round(x.rowProducts[lo*n:hi*n], sums)
+			rows.AddProduct(sums, lo, hi, panel, n)
+			linalg.Round(dst[lo*n:hi*n], sums)
 			lo = hi
 		}
 	})
-	for i, weight := range x.weights {
-		if weight != 1 {
-			linalg.Scale(x.rowProducts[i*n:][:n], weight)
+	for i, weight := range rows.weights {
+		switch weight {
+		case 0: // the product of a row that is held out may be infinite
+			clear(dst[i*n:][:n])
+		case 1:
+		default:
+			linalg.Scale(dst[i*n:][:n], weight)
 		}
 	}
-	// This subtracts these rows of Y from center.total.
-	x.center.observe(x.rowProducts)
+	x.center.observe(dst)
+	x.trainingRows += rows.training
 }
 
-// finish stores the rows of Aᵀ·rowProducts + sum from first on, as many as into has. It clears those of x.sum, a few at
+// finish stores the rows of Aᵀ·rowProducts or of sum from first on, as many as into has. It clears those of x.sum, a few at
 // a time while they are in the CPU cache.
 func (x *halfProduct) finish(into stripe, first int) {
 	n := x.n
@@ -283,7 +286,7 @@ func (x *halfProduct) finish(into stripe, first int) {
 			}
 			// The rows after the data's columns, where the model saves its singular values, stay 0.
 			if last := min(hi, int(x.plan.Train.Columns)); lo < last {
-				if x.rows.Len() > 0 {
+				if x.sum == nil {
 					x.columns.AddProduct(sums[:(last-lo)*n], lo, last, x.rowProducts, n)
 				}
 				if x.center.mean != nil {

@@ -101,19 +101,18 @@ func testGram(t *testing.T, center float64) {
 		}
 	}
 	var first [][]float32
-	const narrow = -1 // stands for the product by way of the Gram matrix, which is rounded differently
-	for _, most := range []int64{0, 1 << 10, 1 << 20, narrow} {
+	for name, most := range map[string]cacheLimits{"none": {}, "by row": {byRow: 1 << 20}, "by column": {byColumn: 1 << 20},
+		"narrow": {}} {
 		g, err := newGramMultiplier(p, a, most)
 		if err != nil {
 			t.Fatal(err)
 		}
-		listed := len(p.Pass(1)) - len(g.shards)
-		if some := listed > 0; some != (most > 0) || (len(g.shards) == 0) != (most == 1<<20) {
-			t.Errorf("%d bytes: %d shards are listed and %d are not", most, listed, len(g.shards))
+		if (len(g.shards) == 0) != (most != cacheLimits{}) || (g.columns != nil) != (name == "by column") {
+			t.Errorf("%s: %d shards are not cached, transposed: %t", name, len(g.shards), g.columns != nil)
 		}
 		parts := [][]float32{make([]float32, 16*width), make([]float32, (all-16)*width)}
 		begin := g.begin
-		if most == narrow {
+		if name == "narrow" { // which is rounded differently
 			begin = g.beginNarrow
 		}
 		x, err := begin(a, mean, panel, from, n, new(trainer.BufferPool[float64]))
@@ -122,12 +121,12 @@ func testGram(t *testing.T, center float64) {
 		}
 		x.finish(stripe{parts[1], width, 1}, 16)
 		x.finish(stripe{parts[0], width, 1}, 0)
-		if first == nil {
+		if first == nil && name != "narrow" {
 			first = parts
 		}
 		for i, part := range parts {
-			if most != narrow && !slices.Equal(part, first[i]) {
-				t.Errorf("%d bytes: other bits", most)
+			if name != "narrow" && !slices.Equal(part, first[i]) {
+				t.Errorf("%s: other bits", name)
 			}
 		}
 		for i, x := range slices.Concat(parts...) {
@@ -143,7 +142,7 @@ func testGram(t *testing.T, center float64) {
 			}
 		}
 	}
-	if _, err := newGramMultiplier(p, assignment{plan: p, fail: errors.New("no disk")}, 1); err == nil {
+	if _, err := newGramMultiplier(p, assignment{plan: p, fail: errors.New("no disk")}, cacheLimits{byRow: 1}); err == nil {
 		t.Error("no error of a shard that cannot be read")
 	}
 }
@@ -154,12 +153,12 @@ type memoryLimit int64
 func (m memoryLimit) Limit() int64                      { return int64(m) }
 func (memoryLimit) Require(int64, string, string) error { return nil }
 
-// With many columns, a worker caches all its rows if its node has the memory, and otherwise none.
+// A worker caches all its rows if its node has the memory, and otherwise none.
 func TestCachedRows(t *testing.T) {
 	p := planOf(t, 700)
-	p.Train.Columns = maxCachedColumns
+	p.Train.Columns = 1 << 16
 	p = plan.New(p.Job, p.Train)
-	for limit, uncached := range map[memoryLimit]int{1 << 30: 0, 1 << 15: len(p.Pass(1))} {
+	for limit, uncached := range map[memoryLimit]int{1 << 30: 0, 1 << 14: len(p.Pass(1))} {
 		w, a := new(Lanczos).Worker(trainer.NewHost(trainer.Config{Plan: p, Memory: limit})).(*hostWorkers), assignment{plan: p}
 		if err := w.Prepare(a); err != nil {
 			t.Fatal(err)

@@ -88,48 +88,35 @@ func (p *hostWorkers) Read(front *trainer.Worker) (done bool, err error) {
 	return p.stage == stageDone, nil
 }
 
-// Prepare implements trainer.FullBatch. It caches as many of the worker's rows as cacheLimit allows.
+// Prepare implements trainer.FullBatch. It caches the worker's rows if cacheLimits allows that.
 func (p *hostWorkers) Prepare(a trainer.Assignment) error {
-	most, err := p.cacheLimit(a)
-	if err != nil {
-		return err
-	}
-	g, err := newGramMultiplier(p.Plan, a, most)
+	g, err := newGramMultiplier(p.Plan, a, p.cacheLimits())
 	p.grams.Store(a, g)
 	context.AfterFunc(a.Context(), func() { p.grams.Delete(a) })
 	return err
 }
 
-// cacheLimit returns how many bytes of its rows a worker may cache. Cached rows are kept with their transpose, which
-// takes as much memory again and speeds up the passes. A trainer spends cachedRowBytes (32 MiB) for each core, or on a
-// cluster a sixteenth of its memory, if all its rows then fit. Caching only some of them is not worth that much
-// memory, so all workers of the job then share a single cachedRowBytes.
-func (p *hostWorkers) cacheLimit(a trainer.Assignment) (int64, error) {
-	shards := p.Plan.Pass(a.Worker())
-	if len(shards) == 0 || isNarrow(p.Plan) {
-		return 0, nil
-	}
-	first, err := a.Load(shards[0], nil)
-	if err != nil {
-		return 0, err
+// cacheLimits returns a worker's share of the trainer's memory for rows, which is at most an eighth of all it has.
+func (p *hostWorkers) cacheLimits() cacheLimits {
+	const (
+		// byRow spares the passes a fifth of their time. More would do so for larger data, at the price of memory.
+		byRow = 256 << 20
+		// byColumn is for each core. A transpose is no faster for more rows, since their products exceed the cache.
+		byColumn = 32 << 20
+	)
+	if isNarrow(p.Plan) {
+		return cacheLimits{}
 	}
 	// Status lists the workers on this trainer. If the job has more, it runs on several trainers.
-	room := cachedRowBytes * int64(runtime.GOMAXPROCS(0))
+	workers := int64(max(1, len(p.host.Status())))
+	most := cacheLimits{byRow, byColumn * int64(runtime.GOMAXPROCS(0))}
 	if memory := p.host.Config().Memory; memory != nil && memory.Limit() > 0 {
-		if len(p.host.Status()) < p.Plan.Job.Run.Workers { // only cached rows let a trainer send while it computes
-			room = math.MaxInt64
+		if workers < int64(p.Plan.Job.Run.Workers) { // only a transpose lets a trainer send while it computes
+			most.byColumn = math.MaxInt64
 		}
-		room = min(room, memory.Limit()/16)
+		most = cacheLimits{min(most.byRow, memory.Limit()/8), min(most.byColumn, memory.Limit()/16)}
 	}
-	// The first shard stands for the size of all.
-	switch share := room / int64(max(1, len(p.host.Status()))); {
-	case first.Bytes()*int64(len(shards)) <= share:
-		return share, nil
-	// With more than 65,536 columns, a few cached rows would not repay the sweep over their transpose.
-	case p.rows() > maxCachedColumns:
-		return 0, nil
-	}
-	return cachedRowBytes / int64(p.Plan.Job.Run.Workers), nil
+	return cacheLimits{most.byRow / workers, most.byColumn / workers}
 }
 
 // sumsAtOnce limits the number of float64 sums that a worker holds. The wide panel of the last passes would dominate
@@ -161,8 +148,8 @@ func (p *hostWorkers) rows() int { return int(p.Plan.Keys) / p.Plan.Width }
 func (p *hostWorkers) setPanelRows(rows []float32, first int) {
 	width := p.solver.panelWidth(p.position)
 	all := p.rows()
-	if len(p.panel) < all*width {
-		p.panel = make([]float32, all*width) // slices.Grow would clear it in one step: see copyInSteps
+	if len(p.panel) < all*padded(width) {
+		p.panel = make([]float32, all*padded(width)) // slices.Grow would clear it in one step: see copyInSteps
 	}
 	p.stripes(func(from, to int) {
 		n := to - from
@@ -172,20 +159,24 @@ func (p *hostWorkers) setPanelRows(rows []float32, first int) {
 			return
 		}
 		for i := range len(rows) / width {
-			copy(stripe[i*n:(i+1)*n], rows[i*width+from:])
+			copy(stripe[i*n:(i+1)*n], rows[i*width+from:(i+1)*width])
 		}
 	})
 }
 
-// stripes calls f with the column bounds of each stripe of the panel. They are aligned for the SIMD kernels.
+// kernelColumns is the number of columns that the kernels take at once.
+const kernelColumns = 16
+
+// padded rounds a number of columns up for the kernels. The products of the added columns are not used.
+func padded(width int) int { return (width + kernelColumns - 1) / kernelColumns * kernelColumns }
+
+// stripes calls f with the column bounds of each stripe of the padded panel.
 func (p *hostWorkers) stripes(f func(from, to int)) {
-	// The kernels take so many columns at once.
-	const together = 16
-	width := p.solver.panelWidth(p.position)
-	most := max(sumsAtOnce/p.rows()/together*together, p.solver.Block)
+	width := padded(p.solver.panelWidth(p.position))
+	most := max(sumsAtOnce/p.rows()/kernelColumns*kernelColumns, p.solver.Block)
 	// Take the fewest stripes, and make them about equally wide.
 	n := max(1, (width+most-1)/most)
-	step := (width + n*together - 1) / (n * together) * together
+	step := padded((width + n - 1) / n)
 	for from := 0; from < width; from += step {
 		f(from, min(from+step, width))
 	}
@@ -218,10 +209,9 @@ func (p *hostWorkers) Contribute(a trainer.Assignment) (_ *trainer.Contribution,
 	}, err
 }
 
-// multiply returns AᵀA·P of the worker's rows, with the totals at the end of each part. If all its rows are cached, it
+// multiply returns AᵀA·P of the worker's rows, with the totals at the end of each part. If it has them by column, it
 // computes only A·P now, and defers the product with Aᵀ, of which each range gets other rows. A halfProduct is a stripe
-// in that state, and its sum is nil unless some rows are not cached. The host calls Deferred to get the part for a
-// range.
+// in that state, and its sum is then nil. The host calls Deferred to get the part for a range.
 func (p *hostWorkers) multiply(a trainer.Assignment, totals []float32) (c *trainer.Contribution, err error) {
 	found, assigned := p.grams.Load(a)
 	if !assigned {
