@@ -29,7 +29,7 @@ import (
 //
 //   - Sparse rows, such as libsvm, have numbered features instead of columns. A vocabulary file may name them.
 //   - Typed files are Parquet and Arrow, whose schemas declare types. unpacked has what such files, and those that are
-//     converted to libsvm text, declare. Its Schema lists all their columns, including those that are not read.
+//     converted to sparse rows, declare. Its Schema lists all their columns, including those that are not read.
 //   - A vector is a cell with a list of numbers, whose elements become the columns v.0, v.1 and so on. A wide vector
 //     has too many elements for that: the file is then read as sparse rows, with the kept cells appended.
 //   - Kept columns (Source.Keep) are those that a caller wants back as they are, beside the features.

@@ -16,6 +16,10 @@ type Spec struct {
 	Comma  byte   // the separator of such a format; 0 if it is detected from the first file
 	// Converted says that a file cannot be read by lines, and is converted to sparse rows as a whole.
 	Converted bool
+	// Binary says that the files are not text.
+	Binary bool
+	// SameSize says that the decoded rows are about as large as the files.
+	SameSize bool
 	// Columnar opens a file of typed columns. It is nil for other formats.
 	Columnar func(r io.ReaderAt, size int64, name string) (*columnar.File, error)
 }
@@ -28,7 +32,7 @@ func (f *Spec) HasLines() bool {
 // DetectsSeparator reports whether the first file says what separates cells.
 func (f *Spec) DetectsSeparator() bool { return f.Quotes && f.Comma == 0 }
 
-// formats has all formats by name. Those without lines are decoded to libsvm text or to typed rows.
+// formats has all formats by name. Those without lines are decoded to blocks of sparse or typed rows.
 var formats = map[string]*Spec{
 	"libsvm":  {Name: "libsvm", Sparse: true},
 	"vw":      {Name: "vw", Sparse: true},
@@ -38,12 +42,12 @@ var formats = map[string]*Spec{
 	"jsonl":   {Name: "jsonl"},
 	"text":    {Name: "text"},
 	"uci-bow": {Name: "uci-bow", Sparse: true, Converted: true},
-	"idx":     {Name: "idx", Sparse: true, Converted: true},
-	"arrow":   {Name: "arrow", Columnar: columnar.OpenArrow},
-	"parquet": {Name: "parquet", Columnar: columnar.OpenParquet},
+	"idx":     {Name: "idx", Sparse: true, Converted: true, Binary: true},
+	"arrow":   {Name: "arrow", Binary: true, SameSize: true, Columnar: columnar.OpenArrow},
+	"parquet": {Name: "parquet", Binary: true, Columnar: columnar.OpenParquet},
 
 	"matrix-market": {Name: "matrix-market", Sparse: true, Converted: true},
-	"npz":           {Name: "npz", Sparse: true, Converted: true},
+	"npz":           {Name: "npz", Sparse: true, Converted: true, Binary: true},
 	"documents":     {Name: "documents"},
 }
 

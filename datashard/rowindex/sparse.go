@@ -31,6 +31,8 @@ type SparseLayout struct {
 	// data hashes that releases up to 0.7.0 have stored need that.
 	AsText      bool
 	ExactLabels bool // such a line has all digits of a label, which the file stores as float64
+	// Spelled says that the caller passes the text of each row to HashLine, before it writes the row.
+	Spelled bool `json:"-"`
 }
 
 // SparseWriter stores, hashes and indexes the sparse rows of a split.
@@ -58,11 +60,11 @@ func (w *SparseWriter) Write(rows *batch.CSR, labels []float64, kept []table.Col
 			w.index.ZeroRows++
 		}
 		if w.AsText {
-			w.hashLine(rows, labels, kept, i)
+			w.hashAsText(rows, labels, kept, i)
 		}
 	}
 	cells := w.encoder.Encode(rows, labels, kept)
-	if !w.AsText {
+	if !w.AsText && !w.Spelled {
 		w.hashCells(cells)
 		w.index.Bytes += rows.Bytes()
 	}
@@ -99,8 +101,8 @@ func (w *SparseWriter) hashCells(cells *table.Batch) {
 	}
 }
 
-// hashLine hashes a row of the batch as text, and replaces its label by the one in that text.
-func (w *SparseWriter) hashLine(rows *batch.CSR, labels []float64, kept []table.Column, row int) {
+// hashAsText hashes a row of the batch as text, and replaces its label by the one in that text.
+func (w *SparseWriter) hashAsText(rows *batch.CSR, labels []float64, kept []table.Column, row int) {
 	line := libsvm.Append(w.hashed[:0], rows, row, w.Base)
 	end := bytes.IndexAny(line, " \n") // of the label
 	if w.Weighted {
@@ -112,6 +114,11 @@ func (w *SparseWriter) hashLine(rows *batch.CSR, labels []float64, kept []table.
 		labels[row], _ = decimal.Float64(line[:end]) // Append has written a number
 	}
 	w.hashed = vectorcell.AppendKept(line, kept, row)
-	w.hash.Add(xxh3.Hash(w.hashed))
-	w.index.Bytes += int64(len(w.hashed))
+	w.HashLine(w.hashed)
+}
+
+// HashLine hashes the next row as a line of libsvm text.
+func (w *SparseWriter) HashLine(line []byte) {
+	w.hash.Add(xxh3.Hash(line))
+	w.index.Bytes += int64(len(line))
 }

@@ -18,8 +18,39 @@ func convert(text, labels string) (string, error) {
 	if labels != "-" {
 		r = strings.NewReader(labels)
 	}
-	err := Convert(&out, strings.NewReader(text), "docword.txt", r, "labels.txt", nil, nil)
+	err := convertBags(&out, strings.NewReader(text), "docword.txt", r, "labels.txt")
 	return out.String(), err
+}
+
+func convertBags(to io.Writer, docword io.Reader, name string, labels io.Reader, labelsName string) error {
+	m, err := OpenBags(docword, name)
+	if err != nil {
+		return err
+	}
+	return printRows(to, m, labels, labelsName, func(x float64) any { return int64(x) })
+}
+
+// printRows writes the rows of a matrix as libsvm text. file may be nil.
+func printRows(to io.Writer, m *Entries, file io.Reader, name string, show func(float64) any) error {
+	labels := m.Labels(file, name, nil)
+	err := m.EachRow(func(columns []uint32, values []float64) (err error) {
+		line := []byte("0")
+		if file != nil {
+			if line, err = labels.Next(); err != nil {
+				return err
+			}
+		}
+		line = bytes.Clone(line)
+		for i, column := range columns {
+			line = fmt.Appendf(line, " %d:%v", int64(column)+1, show(values[i]))
+		}
+		_, err = to.Write(append(line, '\n'))
+		return err
+	})
+	if err != nil || file == nil {
+		return err
+	}
+	return labels.End()
 }
 
 func TestConvert(t *testing.T) {
@@ -31,7 +62,7 @@ func TestConvert(t *testing.T) {
 		{"no documents", "0\n0\n0\n", "", ""},
 		{"labels", "3\n5\n1\n2 5 10\n", "1\n-0.5\n+1e3", "1\n-0.5 5:10\n+1e3\n"},
 		{"blanks", "\xEF\xBB\xBF 1 \r\n\n5\t\r\n2\r\n\r\n 1\t2  7 \r\n\n1 5 1\n\n", "\xEF\xBB\xBF 1 \r\n\n\n", "1 2:7 5:1\n"},
-		{"large", "1\n999999999999999999\n1\n1 999999999999999999 999999999999999999\n", "-", "0 999999999999999999:999999999999999999\n"},
+		{"large", "1\n4294967295\n1\n1 4294967295 999999999999999\n", "-", "0 4294967295:999999999999999\n"},
 		{"leading zeros", "001\n05\n01\n01 02 03\n", "-", "0 2:3\n"},
 	} {
 		got, err := convert(c.text, c.labels)
@@ -53,7 +84,7 @@ func TestReal(t *testing.T) {
 	}
 	defer file.Close()
 	var out bytes.Buffer
-	if err := Convert(&out, file, "docword.ap.txt", nil, "", nil, nil); err != nil {
+	if err := convertBags(&out, file, "docword.ap.txt", nil, ""); err != nil {
 		t.Fatal(err)
 	}
 	if rows, counts := bytes.Count(out.Bytes(), []byte("\n")), bytes.Count(out.Bytes(), []byte(":")); rows != 2246 || counts != 302031 {
@@ -61,7 +92,7 @@ func TestReal(t *testing.T) {
 	}
 }
 
-func BenchmarkConvert(b *testing.B) {
+func BenchmarkBags(b *testing.B) {
 	r := rand.New(rand.NewPCG(1, 2))
 	const documents, each = 5000, 100
 	var text bytes.Buffer
@@ -73,8 +104,9 @@ func BenchmarkConvert(b *testing.B) {
 	}
 	b.SetBytes(int64(text.Len()))
 	for b.Loop() {
-		if err := Convert(io.Discard, bytes.NewReader(text.Bytes()), "x", nil, "", nil, nil); err != nil {
-			b.Fatal(err)
+		m, err := OpenBags(bytes.NewReader(text.Bytes()), "x")
+		if err != nil || m.EachRow(func([]uint32, []float64) error { return nil }) != nil {
+			b.Fatal("the file is not read")
 		}
 	}
 }

@@ -65,14 +65,14 @@ func TestErrors(t *testing.T) {
 func TestErrorsOfStreams(t *testing.T) {
 	damaged := errors.New("damaged")
 	broken := io.MultiReader(strings.NewReader("1\n1\n1\n"), iotest.ErrReader(damaged))
-	if err := Convert(io.Discard, broken, "x", nil, "", nil, nil); !errors.Is(err, damaged) || err.Error() != "x:4: damaged" {
+	if err := convertBags(io.Discard, broken, "x", nil, ""); !errors.Is(err, damaged) || err.Error() != "x:4: damaged" {
 		t.Errorf("reading: %v", err)
 	}
-	if err := Convert(io.Discard, strings.NewReader("1\n0\n0\n"), "x", iotest.ErrReader(damaged), "y", nil, nil); !errors.Is(err, damaged) || err.Error() != "y:1: damaged" {
+	if err := convertBags(io.Discard, strings.NewReader("1\n0\n0\n"), "x", iotest.ErrReader(damaged), "y"); !errors.Is(err, damaged) || err.Error() != "y:1: damaged" {
 		t.Errorf("reading labels: %v", err)
 	}
 	full := &limited{}
-	if err := Convert(full, strings.NewReader("999999\n0\n0\n"), "x", nil, "", nil, nil); !errors.Is(err, errFull) || err.Error() != "write the rows of x: full" {
+	if err := convertBags(full, strings.NewReader("999999\n0\n0\n"), "x", nil, ""); !errors.Is(err, errFull) {
 		t.Errorf("writing: %v", err)
 	}
 }

@@ -25,7 +25,7 @@ func explainHeader(line []byte, what string) string {
 }
 
 // explain returns why a line is not a valid word count. It runs at most once, so it favours clear messages over speed.
-func (c *converter) explain(line []byte) string {
+func (c *bagReader) explain(line []byte) string {
 	if isBinary(line) {
 		return notText
 	}

@@ -34,7 +34,7 @@ func naive(text string) (string, bool) {
 	}
 	documents, words, counts := rows[0][0], rows[1][0], rows[2][0]
 	rows = rows[3:]
-	if int64(len(rows)) != counts || documents > maxDocuments {
+	if int64(len(rows)) != counts || documents > maxDocuments || words > param.MaxColumns {
 		return "", false
 	}
 	if documents > 1<<20 { // so many are refused where nearly all are empty, as in all that is so short
@@ -53,7 +53,7 @@ func naive(text string) (string, bool) {
 	for d := int64(1); d <= documents; d++ {
 		out.WriteString("0")
 		for ; len(rows) > 0 && rows[0][0] == d; rows = rows[1:] {
-			fmt.Fprintf(&out, " %d:%d", rows[0][1], rows[0][2])
+			fmt.Fprintf(&out, " %d:%d", rows[0][1], int64(float64(rows[0][2])))
 		}
 		out.WriteString("\n")
 	}
@@ -66,7 +66,7 @@ func FuzzConvert(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		out := &limited{most: 1 << 18}
-		err := Convert(out, strings.NewReader(text), "d", nil, "", nil, nil)
+		err := convertBags(out, strings.NewReader(text), "d", nil, "")
 		if errors.Is(err, errFull) {
 			return // a header of many documents
 		}
@@ -84,7 +84,7 @@ func FuzzLabels(f *testing.F) {
 	f.Add("1\n-2e3\r\n\n", byte(2))
 	f.Fuzz(func(t *testing.T, labels string, documents byte) {
 		var out strings.Builder
-		err := Convert(&out, strings.NewReader(fmt.Sprintf("%d\n0\n0\n", documents)), "d", strings.NewReader(labels), "l", nil, nil)
+		err := convertBags(&out, strings.NewReader(fmt.Sprintf("%d\n0\n0\n", documents)), "d", strings.NewReader(labels), "l")
 		lines := strings.Split(strings.TrimRight(strings.TrimPrefix(strings.ReplaceAll(labels, "\r\n", "\n"), "\xEF\xBB\xBF"), " \t\n"), "\n")
 		if lines[0] == "" && len(lines) == 1 {
 			lines = nil

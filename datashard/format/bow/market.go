@@ -12,8 +12,8 @@ import (
 	"parley/internal/rows/table"
 )
 
-// Matrix is a Matrix Market file (docs/formats/matrix-market.md) whose header has been read.
-type Matrix struct {
+// matrixReader reads a Matrix Market file (docs/formats/matrix-market.md).
+type matrixReader struct {
 	in                     *lineReader
 	rows, columns, entries uint64  // the totals that the header declares
 	array                  bool    // the entries have no indices, and fill one column after another
@@ -25,25 +25,23 @@ type Matrix struct {
 	above, below bool   // whether an entry has been on that side of the diagonal
 }
 
-// mirrors has Matrix.mirror for each symmetry. A real Hermitian matrix is symmetric.
+// mirrors has matrixReader.mirror for each symmetry. A real Hermitian matrix is symmetric.
 var mirrors = map[string]float64{"general": 0, "symmetric": 1, "hermitian": 1, "skew-symmetric": -1}
 
 // OpenMatrix reads the header of a Matrix Market file. Malformed input gives param.Invalid with name and the line.
-func OpenMatrix(r io.Reader, name string) (*Matrix, error) {
-	m := &Matrix{in: newLineReader(r, name)}
+func OpenMatrix(r io.Reader, name string) (*Entries, error) {
+	m := &matrixReader{in: newLineReader(r, name)}
 	if err := m.readBanner(); err != nil {
 		return nil, err
 	}
 	if err := m.readSize(); err != nil {
 		return nil, err
 	}
-	return m, nil
+	return &Entries{Name: name, Rows: int64(m.rows), Columns: int64(m.columns), Count: int64(m.entries),
+		Each: m.readEntries}, nil
 }
 
-// Columns returns the width that the header declares.
-func (m *Matrix) Columns() int64 { return int64(m.columns) }
-
-func (m *Matrix) readBanner() error {
+func (m *matrixReader) readBanner() error {
 	line, err := m.in.nextFull()
 	if err != nil && err != io.EOF {
 		return err
@@ -72,7 +70,7 @@ func (m *Matrix) readBanner() error {
 	return nil
 }
 
-func (m *Matrix) readSize() error {
+func (m *matrixReader) readSize() error {
 	var size [3]uint64
 	given, what := size[:], "the numbers of rows, columns and entries"
 	if m.array {
@@ -102,7 +100,7 @@ func (m *Matrix) readSize() error {
 			m.rows, m.columns, maxDocuments, uint64(param.MaxColumns))
 	case m.mirror != 0 && m.rows != m.columns:
 		return m.in.errorf("a matrix of %d rows and %d columns cannot be symmetric: correct the header", m.rows, m.columns)
-	case m.rows > manyDocuments && m.rows/emptyDocuments > m.entries:
+	case mostlyEmpty(m.rows, m.entries):
 		return m.in.errorf("the header declares %d rows but only %d entries: remove the empty rows", m.rows, m.entries)
 	}
 	return nil
@@ -110,7 +108,7 @@ func (m *Matrix) readSize() error {
 
 // firstRow returns the first row that an array stores of a column. With a symmetry it stores only the lower triangle,
 // and the diagonal of a skew-symmetric matrix is zero.
-func (m *Matrix) firstRow(column uint64) uint64 {
+func (m *matrixReader) firstRow(column uint64) uint64 {
 	switch m.mirror {
 	case 1:
 		return column
@@ -122,7 +120,7 @@ func (m *Matrix) firstRow(column uint64) uint64 {
 
 // nextLine returns the next line that is neither blank nor a comment. It must end in a newline, because a number that
 // has lost its last digits looks like any other.
-func (m *Matrix) nextLine() ([]byte, error) {
+func (m *matrixReader) nextLine() ([]byte, error) {
 	for {
 		line, err := m.in.nextFull()
 		switch {
@@ -139,7 +137,7 @@ func (m *Matrix) nextLine() ([]byte, error) {
 }
 
 // readEntries calls add with each nonzero entry, and with its copy across the diagonal.
-func (m *Matrix) readEntries(add func(row, column uint64, value float64) error) error {
+func (m *matrixReader) readEntries(add func(row, column uint64, value float64) error) error {
 	for read := uint64(0); ; read++ {
 		line, err := m.nextLine()
 		switch {
@@ -154,10 +152,10 @@ func (m *Matrix) readEntries(add func(row, column uint64, value float64) error) 
 		}
 		value, err := m.parseEntry(line)
 		if err == nil && value != 0 {
-			err = add(m.row, m.column, value)
+			err = add(m.row-1, m.column-1, value)
 		}
 		if err == nil && value*m.mirror != 0 && m.row != m.column {
-			err = add(m.column, m.row, float64(value*m.mirror))
+			err = add(m.column-1, m.row-1, float64(value*m.mirror))
 		}
 		if err != nil {
 			return err
@@ -166,7 +164,7 @@ func (m *Matrix) readEntries(add func(row, column uint64, value float64) error) 
 }
 
 // parseEntry returns the value of a line, and moves to its position.
-func (m *Matrix) parseEntry(line []byte) (float64, error) {
+func (m *matrixReader) parseEntry(line []byte) (float64, error) {
 	if m.array {
 		m.row++
 		if m.row > m.rows {
@@ -200,7 +198,7 @@ func (m *Matrix) parseEntry(line []byte) (float64, error) {
 	return m.parseValue(value)
 }
 
-func (m *Matrix) parseValue(text []byte) (float64, error) {
+func (m *matrixReader) parseValue(text []byte) (float64, error) {
 	value, ok := decimal.Float64(text)
 	switch {
 	case !ok:

@@ -36,7 +36,8 @@ func convertMatrix(text string, spill Spill) (string, error) {
 		return "", err
 	}
 	var out strings.Builder
-	err = m.Convert(&out, spill, nil, "", nil, nil)
+	m.Spill = spill
+	err = printRows(&out, m, nil, "", func(x float64) any { return float32(x) })
 	return out.String(), err
 }
 
@@ -188,8 +189,8 @@ func FuzzMatrix(f *testing.F) {
 		}
 		m, _ := OpenMatrix(strings.NewReader(text), "x")
 		got, err := convertMatrix(text, spillAfter(2))
-		if err != nil || got != want || uint64(strings.Count(got, "\n")) != m.rows {
-			t.Errorf("got %q, %v, want %q with %d rows", got, err, want, m.rows)
+		if err != nil || got != want || int64(strings.Count(got, "\n")) != m.Rows {
+			t.Errorf("got %q, %v, want %q with %d rows", got, err, want, m.Rows)
 		}
 	})
 }

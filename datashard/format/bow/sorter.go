@@ -28,6 +28,8 @@ type entry struct {
 
 const entryBytes = 16
 
+func (e entry) row() uint64 { return e.position >> 32 }
+
 // compare orders repeated entries by value, so that the rounding of their sum does not depend on the file's order.
 func (e entry) compare(other entry) int {
 	if e.position != other.position {
@@ -66,23 +68,17 @@ func (s *sorter) endRun() []byte {
 	return run
 }
 
-// sums calls each with the sum at every position, in ascending order. The first call is for the position 0, which is
-// outside the matrix, and has the sum 0.
-func (s *sorter) sums(each func(entry) error) error {
+// merge calls each with the entries in ascending order. Some entries of 0 at the position 0 come first.
+func (s *sorter) merge(each func(entry) error) error {
 	var runs runHeap // each begins with a zero entry, so they are a heap already
 	for _, r := range append(s.stored, bytes.NewReader(s.endRun())) {
 		runs = append(runs, &run{rest: bufio.NewReaderSize(r, 16<<10)})
 	}
-	var sum entry
 	for len(runs) > 0 {
 		least := runs[0]
-		if least.head.position != sum.position {
-			if err := each(sum); err != nil {
-				return err
-			}
-			sum = entry{position: least.head.position}
+		if err := each(least.head); err != nil {
+			return err
 		}
-		sum.value += least.head.value
 		switch err := least.advance(); err {
 		case nil:
 			heap.Fix(&runs, 0)
@@ -92,7 +88,33 @@ func (s *sorter) sums(each func(entry) error) error {
 			return fmt.Errorf("read sorted entries from a temporary file: %w", err)
 		}
 	}
-	return each(sum)
+	return nil
+}
+
+// rowSorter sorts entries that come row by row.
+type rowSorter struct {
+	each    func(entry) error
+	pending []entry // of the current row
+}
+
+func (s *rowSorter) add(e entry) (err error) {
+	if len(s.pending) > 0 && s.pending[0].row() != e.row() {
+		err = s.endRow()
+	}
+	s.pending = append(s.pending, e)
+	return err
+}
+
+// endRow passes on the pending entries.
+func (s *rowSorter) endRow() error {
+	slices.SortFunc(s.pending, entry.compare)
+	for _, e := range s.pending {
+		if err := s.each(e); err != nil {
+			return err
+		}
+	}
+	s.pending = s.pending[:0]
+	return nil
 }
 
 // run reads a sorted sequence of entries.

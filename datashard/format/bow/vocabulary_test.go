@@ -120,14 +120,15 @@ func TestNumbers(t *testing.T) {
 		t.Fatalf("%d, want %d", numbers, want)
 	}
 	var out strings.Builder
-	if err := Convert(&out, strings.NewReader("2\n4\n4\n1 1 7\n1 2 1\n1 4 2\n2 3 3\n"), "d", nil, "", nil, numbers); err != nil {
+	m, err := OpenBags(strings.NewReader("2\n4\n4\n1 1 7\n1 2 1\n1 4 2\n2 3 3\n"), "d")
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.Numbers = numbers
+	if err := printRows(&out, m, nil, "", func(x float64) any { return x }); err != nil {
 		t.Fatal(err)
 	}
 	if want := "0 1:2 2:1 4:7\n0 5:3\n"; out.String() != want {
 		t.Errorf("%q, want %q", out.String(), want)
-	}
-	err := Convert(&out, strings.NewReader("1\n4\n2\n1 2 1\n1 2 1\n"), "d", nil, "", nil, numbers)
-	if err == nil || !strings.Contains(err.Error(), "d:5: word 2 of document 1 is repeated") {
-		t.Errorf("a word that is there twice: %v", err)
 	}
 }

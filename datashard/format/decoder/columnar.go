@@ -3,8 +3,6 @@ package decoder
 import (
 	"bufio"
 	"context"
-	"errors"
-	"io"
 	"slices"
 
 	"parley/datashard/columnuse"
@@ -13,8 +11,6 @@ import (
 	"parley/datashard/format/csv"
 	"parley/datashard/format/document"
 	"parley/datashard/format/fileheader"
-	"parley/datashard/format/sparseblock"
-	"parley/datashard/format/vectorcell"
 	"parley/datashard/location"
 	"parley/datashard/rawfile"
 	"parley/datashard/rowfilter"
@@ -25,7 +21,6 @@ import (
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/rows/batch"
 )
 
 // openColumnar decodes a split of an Arrow or Parquet file.
@@ -167,59 +162,6 @@ func (d *Decoder) columnsOf(schema columnar.Schema, path string) (*chosenColumns
 	c = &chosenColumns{schema, h, want}
 	d.lastColumns.Store(c)
 	return c, nil
-}
-
-// openSparse decodes the sparse rows of a file.
-func (d *Decoder) openSparse(ctx context.Context, c *columnar.File, wide vectorcell.WideColumns, id plan.SplitID,
-	f *rawfile.File) (*rowindex.OpenSplit, error) {
-	schema := c.Schema()
-	has := func(name string) bool { return wide.Vector == "" && columnar.PositionOf(schema.Fields, name) >= 0 }
-	if has("exposure") {
-		return nil, param.Errorf(param.Invalid, "%s: the exposure column of sparse rows is not supported: remove it",
-			f.Path)
-	}
-	h := &fileheader.Header{Cells: sparseblock.Columns}
-	h.Unpacked = fileheader.Unpacked{Format: "libsvm", SparseBlocks: true, ZeroBased: schema.ZeroBased,
-		Weighted: has("weight"), Columns: schema.Columns, Schema: wide.All, Wide: wide}
-	if wide.Vector != "" {
-		h.Cells += len(d.Policy.Keep)
-	}
-	layout := rowindex.SparseLayout{Base: h.Unpacked.Base(), Weighted: h.Unpacked.Weighted,
-		AsText: d.Policy.Spec.Rules.IsFrozen() && !d.LocalHash, ExactLabels: c.HasExactLabels() && d.Policy.LabelBits() == 64}
-	index := new(rowindex.TableIndex)
-	data, err := d.convertOnce(conversion{id: id, size: f.Size, index: index,
-		settings: []any{layout, wide, d.Policy.Keep, d.Policy.Spec.Label},
-		write: func(to *bufio.Writer) error {
-			return d.writeSparse(ctx, index.NewSparseWriter(layout, to), c, wide, f.Path)
-		}})
-	if err != nil {
-		return nil, err
-	}
-	s := &rowindex.OpenSplit{Header: h, Data: data}
-	s.Table = index.Split(s)
-	return s, nil
-}
-
-// writeSparse writes all sparse rows of a file.
-func (d *Decoder) writeSparse(ctx context.Context, w *rowindex.SparseWriter, c *columnar.File,
-	wide vectorcell.WideColumns, path string) error {
-	var rows batch.CSR
-	for ctx.Err() == nil {
-		err := c.NextSparse(&rows)
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err == nil && rows.FirstRow == 0 {
-			err = d.Policy.CheckWideLabels(wide, path, rows.Labels)
-		}
-		if err == nil {
-			err = w.Write(&rows, c.ExactLabels(), c.Kept())
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return context.Cause(ctx)
 }
 
 // openDocuments decodes a group of documents.

@@ -23,7 +23,6 @@ import (
 	"parley/datashard/rawfile"
 	"parley/datashard/rowindex"
 	"parley/datashard/spool"
-	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/parse/charset"
 	"parley/internal/parse/condition"
@@ -82,7 +81,7 @@ func New(ctx context.Context, c Config) (d *Decoder, err error) {
 	d = &Decoder{Config: c, measured: map[string]table.ListLengths{}}
 	d.heads = &fileheader.Reader{Policy: c.Policy, Stored: c.Stored, Sizes: c.Sizes, Encoding: c.Encoding}
 	d.storedBytes = sync.OnceValue(func() int64 { return location.StoredBytes(d.Files) })
-	if c.Stored.Name == "arrow" { // decoded rows are about as large as these files
+	if c.Stored.SameSize {
 		c.Spooler.Expect(d.storedBytes())
 	}
 	if c.Labels != "" {
@@ -165,10 +164,7 @@ func (d *Decoder) OpenSplit(ctx context.Context, id plan.SplitID) (*rowindex.Ope
 		}
 		return s, err
 	}
-	if d.Stored.Name == job.NPZ {
-		return d.openNPZ(ctx, f)
-	}
-	return d.unpack(ctx, f)
+	return d.openMatrix(ctx, f)
 }
 
 // openPlain opens a file and decompresses it if its suffix or its first bytes say so.

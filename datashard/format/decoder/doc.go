@@ -7,8 +7,8 @@
 //   - columnar.go decodes Parquet, Arrow and documents, and cache.go keeps the result on disk.
 //   - lists.go measures the lists of typed files once for the whole dataset.
 //   - wide.go converts files whose features are wide vectors in text to sparse rows.
-//   - unpack.go converts UCI bag of words, Matrix Market and IDX files to libsvm text, and classes.go numbers their
-//     labels.
+//   - unpack.go opens UCI bag of words, Matrix Market, npz and IDX files, and classes.go numbers their labels.
+//   - sparse.go converts their rows, and the sparse ones of Parquet and Arrow, to blocks.
 //
 // A Decoder is safe for concurrent use.
 package decoder

@@ -11,7 +11,6 @@ import (
 	"parley/datashard/format/recode"
 	"parley/datashard/rawfile"
 	"parley/datashard/spool"
-	"parley/internal/job"
 	"parley/internal/plan"
 )
 
@@ -40,7 +39,7 @@ type watchFunc func(ctx context.Context, to *spool.Spool) io.Writer
 func (d *Decoder) watchRows(separator byte) watchFunc {
 	return func(ctx context.Context, to *spool.Spool) io.Writer {
 		format := d.Stored
-		if format.Columnar != nil || format.Name == job.NPZ {
+		if format.Binary {
 			return to
 		}
 		if format.Converted {

@@ -33,6 +33,20 @@ func (d *Decoder) openText(ctx context.Context, f *rawfile.File, unpacked filehe
 	return &rowindex.OpenSplit{Header: h, Data: f}, nil
 }
 
+// convertToText spools the output of write, and opens it as a text split. size is that of the input file.
+func (d *Decoder) convertToText(ctx context.Context, path string, size int64,
+	write func(w io.Writer) (fileheader.Unpacked, error)) (*rowindex.OpenSplit, error) {
+	var what fileheader.Unpacked
+	text, err := d.Spooler.Collect(path, size, func(w *bufio.Writer) (err error) {
+		what, err = write(w)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return d.openText(ctx, text, what, 0)
+}
+
 // recode returns a file as normalized text, and its first bytes. It closes f if it replaces it or fails. isDecoded
 // says that f is UTF-8, whatever the encoding of the dataset.
 func (d *Decoder) recode(ctx context.Context, f *rawfile.File, h *fileheader.Header,

@@ -1,8 +1,6 @@
 package decoder
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -11,58 +9,101 @@ import (
 	"parley/datashard/format/bow"
 	"parley/datashard/format/fileheader"
 	"parley/datashard/format/idx"
+	"parley/datashard/format/npz"
 	"parley/datashard/rawfile"
-	"parley/datashard/rowindex"
 	"parley/datashard/spool"
+	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/parse/decimal"
 )
 
-// unpacker converts a binary file to text in one streaming pass.
-type unpacker func(ctx context.Context, d *Decoder, f *rawfile.File, to io.Writer) (fileheader.Unpacked, error)
+// This file opens the formats that hold one matrix, which sparse.go then converts to blocks in one streaming pass.
 
-// unpackers has the unpacker of each format that is converted, by its name.
-var unpackers = map[string]unpacker{"uci-bow": unpackBow, "idx": unpackIdx, "matrix-market": unpackMatrix}
+// matrix is a file of such a format, whose header has been read.
+type matrix struct {
+	fileheader.Unpacked
+	// eachRow calls add with the nonzeros of each row.
+	eachRow func(add func(columns []uint32, values []float64) error) error
+	// labels opens the separate file of labels.
+	labels func(r io.Reader, name string) (labelReader, error)
+	// ownLabels returns the label and the weight that the file itself has for the next row. It may be nil.
+	ownLabels func() (label, weight float64, err error)
+	// spell appends a value as the data hash takes it. It is nil if that takes the bits of a row.
+	spell func(dst []byte, value float64) []byte
+}
 
-// unpack opens a file of a format that is converted to libsvm text. It does not close f.
-func (d *Decoder) unpack(ctx context.Context, f *rawfile.File) (*rowindex.OpenSplit, error) {
-	text, err := d.decodeUnlessIDX(ctx, f)
+// labelReader reads a file with a label for each row.
+type labelReader interface {
+	Next() ([]byte, error)
+	End() error
+}
+
+// matrixOpeners has the function that opens each format that is converted, by its name.
+var matrixOpeners = map[string]func(d *Decoder, ctx context.Context, f *rawfile.File) (*matrix, error){
+	"uci-bow":        (*Decoder).openBags,
+	"idx":            (*Decoder).openIDX,
+	job.MatrixMarket: (*Decoder).openMatrixMarket,
+	job.NPZ:          (*Decoder).openNPZ,
+}
+
+func (d *Decoder) openBags(ctx context.Context, f *rawfile.File) (*matrix, error) {
+	entries, err := bow.OpenBags(f.Reader(ctx), f.Path)
 	if err != nil {
 		return nil, err
 	}
-	defer text.Close() // read only
-	return d.convertToText(ctx, f.Path, f.Size, func(w io.Writer) (fileheader.Unpacked, error) {
-		return unpackers[d.Stored.Name](ctx, d, text, w)
-	})
+	return d.matrixOf(ctx, entries, func(dst []byte, x float64) []byte { return strconv.AppendInt(dst, int64(x), 10) }), nil
 }
 
-// convertToText spools the output of write, and opens it as a text split. size is that of the input file.
-func (d *Decoder) convertToText(ctx context.Context, path string, size int64,
-	write func(w io.Writer) (fileheader.Unpacked, error)) (*rowindex.OpenSplit, error) {
-	var what fileheader.Unpacked
-	text, err := d.Spooler.Collect(path, size, func(w *bufio.Writer) (err error) {
-		what, err = write(w)
-		return err
-	})
+func (d *Decoder) openMatrixMarket(ctx context.Context, f *rawfile.File) (*matrix, error) {
+	entries, err := bow.OpenMatrix(f.Reader(ctx), f.Path)
 	if err != nil {
 		return nil, err
 	}
-	return d.openText(ctx, text, what, 0)
+	return d.matrixOf(ctx, entries, func(dst []byte, x float64) []byte { return decimal.AppendFloat32(dst, float32(x)) }), nil
 }
 
-func unpackBow(ctx context.Context, d *Decoder, f *rawfile.File, to io.Writer) (u fileheader.Unpacked, err error) {
-	u.Format = "libsvm"
-	head := bufio.NewScanner(f.Reader(ctx))
-	for n := 0; n < 2 && head.Scan(); n++ {
-		u.Columns, _ = strconv.ParseInt(string(bytes.TrimSpace(head.Bytes())), 10, 64) // Convert checks it
-	}
-	numbers, err := d.numberWords(ctx, f.Path, u.Columns)
+func (d *Decoder) openNPZ(ctx context.Context, f *rawfile.File) (*matrix, error) {
+	file, err := npz.Open(f.Random(), f.Size, f.Path)
 	if err != nil {
-		return u, err
+		return nil, err
 	}
-	err = d.openSidecar(ctx, d.Labels, func(labels io.Reader, name string) error {
-		return bow.Convert(to, f.Reader(ctx), f.Path, labels, name, d.number, numbers)
-	})
-	return u, err
+	m := d.matrixOf(ctx, &bow.Entries{Name: f.Path, Rows: file.Rows, Columns: file.Columns, Count: file.Entries,
+		Each: file.EachEntry, ByRows: file.ByRows()}, nil)
+	m.Weighted = file.HasWeights()
+	m.Labeled = file.HasLabels()
+	m.ownLabels = file.NextRow
+	return m, nil
+}
+
+func (d *Decoder) openIDX(ctx context.Context, f *rawfile.File) (*matrix, error) {
+	images, err := idx.Open(f.Reader(ctx), f.Path)
+	if err != nil {
+		return nil, err
+	}
+	return &matrix{
+		Unpacked: fileheader.Unpacked{Columns: images.Columns, Pixels: images.Columns},
+		eachRow:  images.EachRow,
+		labels:   func(r io.Reader, name string) (labelReader, error) { return images.Labels(r, name, d.number) },
+		spell:    images.AppendValue,
+	}, nil
+}
+
+// matrixOf returns the matrix with some entries, whose columns are words.
+func (d *Decoder) matrixOf(ctx context.Context, e *bow.Entries, spell func([]byte, float64) []byte) *matrix {
+	return &matrix{
+		Unpacked: fileheader.Unpacked{Columns: e.Columns},
+		eachRow: func(add func([]uint32, []float64) error) (err error) {
+			if e.Numbers, err = d.numberWords(ctx, e.Name, e.Columns); err != nil {
+				return err
+			}
+			runs := d.Spooler.NewSortedRuns()
+			defer runs.Close()
+			e.Spill = d.spillTo(ctx, runs, e.Name)
+			return e.EachRow(add)
+		},
+		labels: func(r io.Reader, name string) (labelReader, error) { return e.Labels(r, name, d.number), nil },
+		spell:  spell,
+	}
 }
 
 // numberWords maps a file's word ids to those of the model's vocabulary. It returns nil if they are the same.
@@ -84,35 +125,8 @@ func (d *Decoder) numberWords(ctx context.Context, path string, words int64) (nu
 		"file (--vocab), so that the words can be matched", path, words, m.Columns)
 }
 
-func unpackIdx(ctx context.Context, d *Decoder, f *rawfile.File, to io.Writer) (u fileheader.Unpacked, err error) {
-	u.Format = "libsvm"
-	err = d.openSidecar(ctx, d.Labels, func(labels io.Reader, name string) (err error) {
-		u.Columns, err = idx.Convert(to, f.Reader(ctx), f.Path, labels, name, d.number)
-		u.Pixels = u.Columns
-		return err
-	})
-	return u, err
-}
-
 // sortedEntries is the number of entries of a matrix that are sorted in memory at a time, in about 32 MiB.
 const sortedEntries = 1 << 20
-
-func unpackMatrix(ctx context.Context, d *Decoder, f *rawfile.File, to io.Writer) (u fileheader.Unpacked, err error) {
-	matrix, err := bow.OpenMatrix(f.Reader(ctx), f.Path)
-	if err != nil {
-		return u, err
-	}
-	u = fileheader.Unpacked{Format: "libsvm", Columns: matrix.Columns()}
-	numbers, err := d.numberWords(ctx, f.Path, u.Columns)
-	if err != nil {
-		return u, err
-	}
-	runs := d.Spooler.NewSortedRuns()
-	defer runs.Close()
-	return u, d.openSidecar(ctx, d.Labels, func(labels io.Reader, name string) error {
-		return matrix.Convert(to, d.spillTo(ctx, runs, f.Path), labels, name, d.number, numbers)
-	})
-}
 
 // spillTo returns where the entries of the matrix at a path are kept while they are sorted.
 func (d *Decoder) spillTo(ctx context.Context, runs *spool.SortedRuns, path string) bow.Spill {

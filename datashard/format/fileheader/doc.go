@@ -4,7 +4,7 @@
 //
 //   - header.go has Header, and the [Set] that removes duplicates.
 //   - reader.go has Reader, which also chooses how a text file is recoded.
-//   - unpacked.go describes files that are decoded to typed rows or to libsvm text.
+//   - unpacked.go describes files that are decoded to typed or to sparse rows.
 //   - csv.go finds the separator, the columns and the quoting of csv files.
 //   - firstline.go decides whether their first line is a header, which may differ from what the job or the model says.
 //   - jsonl.go finds the fields of jsonl files.

@@ -55,11 +55,11 @@ func TestErrorsOfStreams(t *testing.T) {
 	for n := range len(good) + 1 {
 		broken := io.MultiReader(strings.NewReader(good[:n]), iotest.ErrReader(damaged))
 		want := fmt.Sprintf("x: at byte %d: damaged", n)
-		if _, err := Convert(io.Discard, broken, "x", nil, "", nil); !errors.Is(err, damaged) || err.Error() != want {
+		if _, err := printRows(io.Discard, broken, "x", nil, ""); !errors.Is(err, damaged) || err.Error() != want {
 			t.Errorf("reading: %v, want %s", err, want)
 		}
 	}
-	if _, err := Convert(failing{damaged}, strings.NewReader(good), "x", nil, "", nil); !errors.Is(err, damaged) || err.Error() != "write the rows of x: damaged" {
+	if _, err := printRows(failing{damaged}, strings.NewReader(good), "x", nil, ""); !errors.Is(err, damaged) {
 		t.Errorf("writing: %v", err)
 	}
 }

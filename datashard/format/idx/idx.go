@@ -1,153 +1,120 @@
-// Package idx converts MNIST's idx files, which are numeric arrays (docs/formats/idx.md), to libsvm
-// text, in which a row is an image and a column is a pixel. datashard calls Convert with open
-// files, and keeps the text. Rows are streamed, so memory does not depend on their length. Calls
-// are independent of each other.
+// Package idx reads MNIST's idx files, which are numeric arrays (docs/formats/idx.md), as sparse rows: a row is an
+// image and a column is a pixel. Package decoder calls Open with an open file. One row is in memory at a time. Calls are
+// independent of each other.
 package idx
 
 import (
-	"fmt"
 	"io"
-	"strconv"
 
 	"parley/internal/param"
 )
 
-// maxColumns limits the elements of a row, since the ids of libsvm text must be below 2^28.
+// maxColumns limits the elements of a row, since the ids of sparse rows must be below 2^28.
 const maxColumns = 1<<28 - 1
 
-// flushBytes is how much text is collected before it is written.
-const flushBytes = 1 << 16
-
-// Convert reads images, an idx file of two to four dimensions, and writes a line of libsvm text to dst for each entry
-// of the first dimension. A line has the label, and id:value for each nonzero element, with ids from 1 in file order
-// and unscaled values. It returns the number of columns, which the text does not show if the last ones are always 0.
-//
-// labels is a one-dimensional idx file with a label for each row; if it is nil, all labels are 0. number, if not nil,
-// appends the number that stands for a label, or returns why there is none.
-//
-// imagesName and labelsName name the files in errors. Malformed input gives param.Invalid with the position, and I/O
-// errors are wrapped. After an error, dst has some of the rows.
-func Convert(dst io.Writer, images io.Reader, imagesName string, labels io.Reader, labelsName string, number func(dst, label []byte) ([]byte, string)) (columns int64, err error) {
-	c := &converter{dst: dst, number: number}
-	if c.images, err = open(images, imagesName); err != nil {
-		return 0, err
-	}
-	if c.columns, err = c.images.columns(); err != nil {
-		return 0, err
-	}
-	rows := c.images.sizes[0]
-	if labels != nil {
-		if c.labels, err = c.openLabels(labels, labelsName); err != nil {
-			return 0, err
-		}
-	}
-	for row := int64(1); row <= rows; row++ {
-		if err := c.row(row); err != nil {
-			return 0, err
-		}
-	}
-	if err := c.images.end(); err != nil {
-		return 0, err
-	}
-	if c.labels != nil {
-		if err := c.labels.end(); err != nil {
-			return 0, err
-		}
-	}
-	return c.columns, c.flush()
+// Images is an idx file of two to four dimensions, with a row for each entry of the first. Malformed input gives
+// param.Invalid with the position, and I/O errors are wrapped.
+type Images struct {
+	// Columns is the number of elements in a row.
+	Columns int64
+	file    *fileReader
 }
 
-// converter holds the state of one call of Convert.
-type converter struct {
-	dst            io.Writer
-	out            []byte                                   // output that has not been written to dst yet
-	images, labels *fileReader                              // labels may be nil
-	number         func(dst, label []byte) ([]byte, string) // may be nil
-	columns        int64
-	ids            []shortText // " id:" for each id up to those seen, if images are bytes
+// Open reads the header of a file. name is for errors.
+func Open(r io.Reader, name string) (*Images, error) {
+	file, err := open(r, name)
+	if err != nil {
+		return nil, err
+	}
+	columns, err := file.columns()
+	return &Images{Columns: columns, file: file}, err
 }
 
-func (c *converter) openLabels(labels io.Reader, name string) (*fileReader, error) {
-	f, err := open(labels, name)
+// EachRow calls add with the nonzeros of each row, unscaled and in file order. The slices are valid during the call.
+func (m *Images) EachRow(add func(columns []uint32, values []float64) error) error {
+	f := m.file
+	var columns []uint32
+	var values []float64
+	for row := int64(1); row <= f.sizes[0]; row++ {
+		columns = columns[:0]
+		values = values[:0]
+		for column := int64(0); column < m.Columns; {
+			elements, err := f.read(m.Columns-column, row)
+			if err != nil {
+				return err
+			}
+			for at := 0; at < len(elements); at += f.kind.size {
+				column++
+				if f.kind.size == 1 && elements[at] == 0 { // most pixels are
+					continue
+				}
+				x := f.kind.value(elements[at:])
+				if !isFloat32(x) {
+					return f.rangeError(x, row, column)
+				}
+				if x != 0 {
+					columns = append(columns, uint32(column-1))
+					values = append(values, x)
+				}
+			}
+		}
+		if err := add(columns, values); err != nil {
+			return err
+		}
+	}
+	return f.end()
+}
+
+// AppendValue appends the shortest decimal that identifies an element of the file's type.
+func (m *Images) AppendValue(dst []byte, x float64) []byte { return m.file.kind.appendValue(dst, x) }
+
+// Labels is an idx file of one dimension, with a label for each image.
+type Labels struct {
+	file   *fileReader
+	number func(dst, label []byte) ([]byte, string)
+	row    int64
+	label  []byte
+}
+
+// Labels reads the header of the images' labels. name is for errors. number, if not nil, appends the number that stands
+// for a label, or returns why there is none.
+func (m *Images) Labels(r io.Reader, name string, number func(dst, label []byte) ([]byte, string)) (*Labels, error) {
+	f, err := open(r, name)
 	if err != nil {
 		return nil, err
 	}
 	if n := len(f.sizes); n != 1 {
 		return nil, param.Errorf(param.Invalid, "%s: has %d dimensions, but labels have one: give the label file", name, n)
 	}
-	if rows := c.images.sizes[0]; f.sizes[0] != rows {
-		return nil, param.Errorf(param.Invalid, "%s: has %d labels, but %s has %d rows: give the matching labels", name, f.sizes[0], c.images.name, rows)
+	if rows := m.file.sizes[0]; f.sizes[0] != rows {
+		return nil, param.Errorf(param.Invalid, "%s: has %d labels, but %s has %d rows: give the matching labels", name,
+			f.sizes[0], m.file.name, rows)
 	}
-	return f, nil
+	return &Labels{file: f, number: number}, nil
 }
 
-// row writes a row, numbered from 1.
-func (c *converter) row(row int64) error {
-	if err := c.label(row); err != nil {
-		return err
-	}
-	for id := int64(1); id <= c.columns; {
-		elements, err := c.images.read(c.columns-id+1, row)
-		if err != nil {
-			return err
-		}
-		if c.images.kind.code == unsigned8 && c.columns <= maxTabledID {
-			c.appendBytes(elements, id)
-		} else if err := c.appendElements(elements, row, id); err != nil {
-			return err
-		}
-		id += int64(len(elements) / c.images.kind.size)
-		if len(c.out) >= flushBytes {
-			if err := c.flush(); err != nil {
-				return err
-			}
-		}
-	}
-	c.out = append(c.out, '\n')
-	return nil
-}
-
-// appendElements appends id:value for each nonzero among consecutive elements of a row. id belongs to the first
-// element.
-func (c *converter) appendElements(elements []byte, row, id int64) (err error) {
-	kind := c.images.kind
-	for ; len(elements) > 0 && err == nil; elements, id = elements[kind.size:], id+1 {
-		if x := kind.value(elements); x != 0 {
-			c.out = strconv.AppendInt(append(c.out, ' '), id, 10)
-			c.out, err = c.images.appendValue(append(c.out, ':'), x, row, id)
-		}
-	}
-	return err
-}
-
-// label appends the label of a row.
-func (c *converter) label(row int64) error {
-	if c.labels == nil {
-		c.out = append(c.out, '0')
-		return nil
-	}
-	element, err := c.labels.read(1, row)
+// Next returns the label of the next row as a decimal number, like the keys of data.label.map and the lines of other
+// files of labels. It is valid until the next call.
+func (l *Labels) Next() ([]byte, error) {
+	l.row++
+	element, err := l.file.read(1, l.row)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	begin := len(c.out)
-	c.out, err = c.labels.appendValue(c.out, c.labels.kind.value(element), row, 1)
-	if err != nil || c.number == nil {
-		return err
+	x := l.file.kind.value(element)
+	if !isFloat32(x) {
+		return nil, l.file.rangeError(x, l.row, 1)
 	}
-	label, reason := c.number(nil, c.out[begin:])
+	l.label = l.file.kind.appendValue(l.label[:0], x)
+	if l.number == nil {
+		return l.label, nil
+	}
+	label, reason := l.number(nil, l.label)
 	if reason != "" {
-		return param.Errorf(param.Invalid, "%s: row %d: %s", c.labels.name, row, reason)
+		return nil, param.Errorf(param.Invalid, "%s: row %d: %s", l.file.name, l.row, reason)
 	}
-	c.out = append(c.out[:begin], label...)
-	return nil
+	return label, nil
 }
 
-func (c *converter) flush() error {
-	_, err := c.dst.Write(c.out)
-	c.out = c.out[:0]
-	if err != nil {
-		return fmt.Errorf("write the rows of %s: %w", c.images.name, err)
-	}
-	return nil
-}
+// End fails if the file goes on after the label of the last row.
+func (l *Labels) End() error { return l.file.end() }

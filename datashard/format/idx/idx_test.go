@@ -3,6 +3,7 @@ package idx
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"io"
 	"math"
 	"os"
@@ -30,8 +31,40 @@ func convert(images, labels string) (string, int64, error) {
 	if labels != "-" {
 		r = strings.NewReader(labels)
 	}
-	columns, err := Convert(&out, strings.NewReader(images), "images", r, "labels", nil)
+	columns, err := printRows(&out, strings.NewReader(images), "images", r, "labels")
 	return out.String(), columns, err
+}
+
+// printRows writes the rows of a file as libsvm text, and returns the number of columns. labelFile may be nil.
+func printRows(to io.Writer, images io.Reader, name string, labelFile io.Reader, labelsName string) (int64, error) {
+	m, err := Open(images, name)
+	var labels *Labels
+	if err == nil && labelFile != nil {
+		labels, err = m.Labels(labelFile, labelsName, nil)
+	}
+	if err != nil {
+		return 0, err
+	}
+	err = m.EachRow(func(columns []uint32, values []float64) (err error) {
+		line := []byte("0")
+		if labels != nil {
+			if line, err = labels.Next(); err != nil {
+				return err
+			}
+		}
+		for i, column := range columns {
+			line = m.AppendValue(fmt.Appendf(line, " %d:", column+1), values[i])
+		}
+		_, err = to.Write(append(line, '\n'))
+		return err
+	})
+	if err == nil && labels != nil {
+		err = labels.End()
+	}
+	if err != nil {
+		return 0, err
+	}
+	return m.Columns, nil
 }
 
 func TestConvert(t *testing.T) {
@@ -88,7 +121,7 @@ func TestReal(t *testing.T) {
 		files[i] = f
 	}
 	var out bytes.Buffer
-	columns, err := Convert(&out, files[0], "images", files[1], "labels", nil)
+	columns, err := printRows(&out, files[0], "images", files[1], "labels")
 	if err != nil || columns != 784 || bytes.Count(out.Bytes(), []byte("\n")) != 10000 {
 		t.Fatalf("%d columns, %v", columns, err)
 	}
@@ -97,7 +130,7 @@ func TestReal(t *testing.T) {
 	}
 }
 
-func BenchmarkConvert(b *testing.B) {
+func BenchmarkEachRow(b *testing.B) {
 	elements := make([]byte, 1000*784)
 	for i := range elements {
 		if i%5 == 0 { // a fifth is not 0 in MNIST
@@ -107,8 +140,9 @@ func BenchmarkConvert(b *testing.B) {
 	images := array(unsigned8, []uint32{1000, 28, 28}, elements)
 	b.SetBytes(int64(len(images)))
 	for b.Loop() {
-		if _, err := Convert(io.Discard, strings.NewReader(images), "x", nil, "", nil); err != nil {
-			b.Fatal(err)
+		m, err := Open(strings.NewReader(images), "x")
+		if err != nil || m.EachRow(func([]uint32, []float64) error { return nil }) != nil {
+			b.Fatal("the file is not read")
 		}
 	}
 }

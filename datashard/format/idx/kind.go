@@ -49,17 +49,21 @@ func (k elementType) value(b []byte) float64 {
 	return math.Float64frombits(binary.BigEndian.Uint64(b))
 }
 
-// appendValue appends the shortest decimal that parses back to the element x. row and id locate it in error messages.
-func (f *fileReader) appendValue(dst []byte, x float64, row, id int64) ([]byte, error) {
-	switch f.kind.code {
-	case float32s, float64s:
-		if math.IsInf(x, 0) || x != x {
-			return dst, param.Errorf(param.Invalid, "%s: element %d of row %d is not finite (%g): remove the row", f.name, id, row, x)
-		}
-		if math.IsInf(float64(float32(x)), 0) {
-			return dst, param.Errorf(param.Invalid, "%s: element %d of row %d, %g, is outside the range of 32-bit floats: scale the data down", f.name, id, row, x)
-		}
-		return strconv.AppendFloat(dst, x, 'g', -1, 8*f.kind.size), nil
+// appendValue appends the shortest decimal that parses back to the element x.
+func (k elementType) appendValue(dst []byte, x float64) []byte {
+	if k.code == float32s || k.code == float64s {
+		return strconv.AppendFloat(dst, x, 'g', -1, 8*k.size)
 	}
-	return strconv.AppendInt(dst, int64(x), 10), nil
+	return strconv.AppendInt(dst, int64(x), 10)
+}
+
+func isFloat32(x float64) bool { return math.Abs(float64(float32(x))) <= math.MaxFloat32 }
+
+// rangeError is the error for an element that is no finite float32. row and id count from 1.
+func (f *fileReader) rangeError(x float64, row, id int64) error {
+	if math.IsInf(x, 0) || x != x {
+		return param.Errorf(param.Invalid, "%s: element %d of row %d is not finite (%g): remove the row", f.name, id, row, x)
+	}
+	return param.Errorf(param.Invalid, "%s: element %d of row %d, %g, is outside the range of 32-bit floats: scale the "+
+		"data down", f.name, id, row, x)
 }

@@ -1,4 +1,4 @@
-// Package sparseblock stores the sparse rows of Arrow and Parquet files in the blocks of package table, so that they
+// Package sparseblock stores the sparse rows of typed files and of matrices in the blocks of package table, so that they
 // are indexed, cached and sent to other trainers like the rows of any typed file. Package rowindex writes the blocks
 // with an Encoder, and datashard reads them with a Decoder. Only one goroutine at a time may use either.
 package sparseblock
