@@ -45,6 +45,8 @@ type columnStats struct {
 	long       bool              // some integer is beyond 2^53, where doubles lose digits
 	longer     bool              // some integer is beyond 64 bits
 	known      map[string]*int64 // how often each distinct cell was repeated
+	// repeats and unknown count the cells that were in known, and the others. If few were, known becomes nil.
+	repeats, unknown int64
 }
 
 // maxKnown and longestKnown bound the number and the length of the cells in columnStats.known. Repeats of these cells
@@ -52,6 +54,9 @@ type columnStats struct {
 const maxKnown, longestKnown = 4096, 64
 
 func (s *columnStats) add(c *table.Column, rows int) {
+	if s.unknown > 2*(maxKnown+s.repeats) {
+		s.finish()
+	}
 	for row := range rows {
 		if c.IsMissing(row) {
 			s.profile.Missing++
@@ -60,9 +65,11 @@ func (s *columnStats) add(c *table.Column, rows int) {
 		cell := c.Cell(row)
 		if n, ok := s.known[string(cell)]; ok {
 			*n++
+			s.repeats++
 			continue
 		}
-		if len(s.known) < maxKnown && len(cell) <= longestKnown {
+		s.unknown++
+		if s.known != nil && len(s.known) < maxKnown && len(cell) <= longestKnown {
 			s.known[string(cell)] = new(int64)
 		}
 		s.observe(cell)
@@ -82,6 +89,9 @@ func (s *columnStats) finish() {
 func (s *columnStats) observe(cell []byte) {
 	s.profile.Add(cell, 1)
 	s.truths |= boolSpellingOf(cell)
+	if s.fractional && len(cell) <= 15 {
+		return
+	}
 	if !isWhole(cell) {
 		s.fractional = s.fractional || isNumber(cell)
 	} else if len(cell) > 15 {

@@ -53,6 +53,7 @@ func (in *Parser) parseNumbers(column int) *NumericCells {
 		n.copyTyped(c.Numbers)
 	} else if short {
 		n.parseWide(c)
+		n.parseDecimals(c)
 	}
 	for row := nextUnparsed(n.States, 0); row >= 0; row = nextUnparsed(n.States, row+1) {
 		if !short || !n.parseShort(c, row) {
@@ -110,6 +111,23 @@ func (n *NumericCells) copyTyped(numbers []float64) {
 		values[row] = x + 0 // -0 is written as 0
 		if state := states[row]; x-x == 0 {
 			states[row] = state - state>>1*unparsed // without a branch: unparsed becomes present, and absent stays
+		}
+	}
+}
+
+// parseDecimals parses the unparsed cells of a Text column, up to the first that is no plain number.
+func (n *NumericCells) parseDecimals(c *table.Column) {
+	for row, state := range n.States {
+		if state != unparsed {
+			continue
+		}
+		x, ok := decimal.Float64(c.Cell(row))
+		if !ok {
+			return
+		}
+		if x != float64(int32(x)) || !n.parseShort(c, row) {
+			n.Values[row], n.States[row] = x, CellPresent
+			n.Unusual = append(n.Unusual, int32(row))
 		}
 	}
 }

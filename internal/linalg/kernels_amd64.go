@@ -307,6 +307,11 @@ func factorDerivativesAVX2(gradient *float64, diagonal *float64, factors *float3
 //go:noescape
 func addScaledAVX2(dst *float64, x *float64, scale float64, n int)
 
+// multiplyDoublesAVX2 is MultiplyDoubles.
+//
+//go:noescape
+func multiplyDoublesAVX2(dst *float64, x *float64, y *float64, n int)
+
 // roundAVX2 is Round.
 //
 //go:noescape

@@ -3469,6 +3469,28 @@ loop:
 	VZEROUPPER
 	RET
 
+// func multiplyDoublesAVX2(dst *float64, x *float64, y *float64, n int)
+// Requires: AVX
+TEXT ·multiplyDoublesAVX2(SB), NOSPLIT, $0-32
+	MOVQ n+24(FP), CX
+	MOVQ dst+0(FP), DX
+	MOVQ x+8(FP), BX
+	MOVQ y+16(FP), SI
+	XORQ AX, AX
+
+loop:
+	VMOVUPD (SI)(AX*8), Y0
+	VMULPD  (BX)(AX*8), Y0, Y0
+	VMOVUPD Y0, (DX)(AX*8)
+	VMOVUPD 32(SI)(AX*8), Y0
+	VMULPD  32(BX)(AX*8), Y0, Y0
+	VMOVUPD Y0, 32(DX)(AX*8)
+	ADDQ    $0x08, AX
+	CMPQ    AX, CX
+	JLT     loop
+	VZEROUPPER
+	RET
+
 // func roundAVX2(dst *float32, x *float64, n int)
 // Requires: AVX
 TEXT ·roundAVX2(SB), NOSPLIT, $0-24

@@ -97,6 +97,15 @@ func AppendSingles(dst []float32, x []float64) []float32 {
 	return dst
 }
 
+// MultiplyDoubles sets dst[i] to x[i] * y[i].
+func MultiplyDoubles(dst, x, y []float64) {
+	checkLength(len(x), len(dst))
+	checkLength(len(y), len(dst))
+	for i := simdMultiplyDoubles(dst, x, y); i < len(dst); i++ {
+		dst[i] = x[i] * y[i]
+	}
+}
+
 // Round sets float32s to float64s, rounded.
 func Round(dst []float32, x []float64) {
 	checkLength(len(x), len(dst))

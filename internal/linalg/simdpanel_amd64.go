@@ -225,6 +225,14 @@ func simdChangedDot(row, v, w, x []float64, a, b float64, lanes *[8]float64) int
 	return k
 }
 
+func simdMultiplyDoubles(dst, x, y []float64) int {
+	k := whole(len(dst))
+	if k > 0 {
+		multiplyDoublesAVX2(&dst[0], &x[0], &y[0], k)
+	}
+	return k
+}
+
 func simdRound(dst []float32, x []float64) int {
 	k := whole(len(x))
 	if k > 0 {

@@ -15,6 +15,8 @@ func simdReflectRows(rows, v, next []float64, scales, sums *[turned]float64) boo
 
 func simdChangedDot(row, v, w, x []float64, a, b float64, lanes *[8]float64) int { return 0 }
 
+func simdMultiplyDoubles(dst, x, y []float64) int { return 0 }
+
 func simdRound([]float32, []float64) int { return 0 }
 
 func simdDoubles([]float64, []float32) int { return 0 }

@@ -430,6 +430,16 @@ func doubles(c *build.Context) {
 		k.VMOVUPD(y, k.at(dst, 8))
 	}, nil)
 
+	k = begin(c, "multiplyDoublesAVX2", "func(dst, x, y *float64, n int)", "multiplyDoublesAVX2 is MultiplyDoubles.")
+	dst, x = k.pointer("dst"), k.pointer("x")
+	factors := k.pointer("y")
+	k.loop(8, func() {
+		for i := range 2 {
+			y := k.ymm(k.VMULPD, k.at(x, 8).Offset(32*i), k.ymm(k.VMOVUPD, k.at(factors, 8).Offset(32*i)))
+			k.VMOVUPD(y, k.at(dst, 8).Offset(32*i))
+		}
+	}, nil)
+
 	k = begin(c, "roundAVX2", "func(dst *float32, x *float64, n int)", "roundAVX2 is Round.")
 	to, from := k.pointer("dst"), k.pointer("x")
 	k.loop(8, func() {

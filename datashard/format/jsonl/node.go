@@ -15,11 +15,16 @@ import (
 type pathNode struct {
 	p      *Parser
 	name   string // the whole path from the root, joined by dots
+	key    string // the last part of name
 	kids   map[string]*pathNode
 	items  []*pathNode // the kids that are elements of an array, by their position
 	leaves []pathLeaf
 	seen   uint64
 	isList bool // see Parser.Lists
+
+	// latest is the kid that was met last, and follower the sibling that came after this node. Most lines have their
+	// keys in the same order, so that spares looking them up.
+	latest, follower *pathNode
 
 	// folded has the kids that lead to fields of Parser.AnyCase, by their folded keys. lengths has a bit for the length
 	// of each of these keys, modulo 64, so that most other keys need not be folded.
@@ -36,7 +41,7 @@ type pathLeaf struct {
 
 // build makes the tree of pathNodes for the fields in p.Want.
 func (p *Parser) build() {
-	p.built, p.root = slices.Clone(p.Want), &pathNode{p: p}
+	p.built, p.root = slices.Clone(p.Want), &pathNode{p: p, latest: new(pathNode)}
 	p.cells = make([]valueSpan, len(p.Want))
 	for column, name := range p.Want {
 		anyCase := p.AnyCase != nil && p.AnyCase(name)
@@ -72,7 +77,7 @@ func (n *pathNode) newKid(key string) *pathNode {
 	if n.kids == nil {
 		n.kids, n.folded = map[string]*pathNode{}, map[string]*pathNode{}
 	}
-	k := &pathNode{p: n.p, name: key}
+	k := &pathNode{p: n.p, name: key, key: key, latest: new(pathNode)}
 	if n.name != "" {
 		k.name = n.name + "." + key
 	}
@@ -93,10 +98,14 @@ func (n *pathNode) member(s *scanner, start, end int, escapedKey bool, depth int
 		p.key = append(p.key[:0], key...)
 		key = p.key[:unescape(p.key, key)]
 	}
-	k := n.kids[string(key)]
-	if k == nil {
-		return n.respelledMember(s, key, depth)
+	k := n.latest.follower
+	if k == nil || k.key != string(key) {
+		if k = n.kids[string(key)]; k == nil {
+			return n.respelledMember(s, key, depth)
+		}
+		n.latest.follower = k
 	}
+	n.latest = k
 	if k.p.respelled == 0 {
 		if k.seen == k.p.line && k.p.twice == nil {
 			k.p.twice = k

@@ -3,6 +3,9 @@ package jsonl
 import (
 	"encoding/binary"
 	"math/bits"
+
+	"parley/internal/linalg"
+	"parley/internal/parse/decimal"
 )
 
 // maxDepth limits the nesting of objects and arrays.
@@ -34,7 +37,7 @@ func (s *scanner) skipBlanks() { s.i = skipBlanks(s.text, s.i) }
 // value consumes a value that is nested in depth objects and arrays. If it is an object and m is not nil, m consumes
 // its members.
 func (s *scanner) value(depth int, m memberHandler) bool {
-	switch c := s.text[s.i]; c {
+	switch s.text[s.i] {
 	case '{':
 		return s.object(depth+1, m)
 	case '[':
@@ -48,21 +51,17 @@ func (s *scanner) value(depth int, m memberHandler) bool {
 		return s.literal("false")
 	case 'n':
 		return s.literal("null")
-	default:
-		if c == 'I' { // Infinity is not JSON, but Python, DuckDB and clients of TensorFlow Serving write it
-			return s.literal("Infinity")
-		}
-		if c == '-' && s.text[s.i+1] == 'I' {
-			return s.literal("-Infinity")
-		}
-		if c != '-' && c-'0' > 9 {
-			if c == 'N' && s.text[s.i+1] == 'a' { // Python writes NaN for no value
-				return s.literal("NaN")
-			}
-			return s.fail("a value")
-		}
-		return s.number()
 	}
+	sign := linalg.OneIf(s.text[s.i] == '-')
+	switch first := s.text[s.i+sign]; {
+	case first == 'I': // Infinity is not JSON, but Python, DuckDB and clients of TensorFlow Serving write it
+		return s.literal("-Infinity"[1-sign:])
+	case first-'0' <= 9 || sign == 1:
+		return s.number()
+	case first == 'N' && s.text[s.i+1] == 'a': // Python writes NaN for no value
+		return s.literal("NaN")
+	}
+	return s.fail("a value")
 }
 
 func (s *scanner) object(depth int, m memberHandler) bool {
@@ -156,13 +155,15 @@ func (s *scanner) literal(word string) bool {
 }
 
 func (s *scanner) number() bool {
-	if s.text[s.i] == '-' {
-		s.i++
-	}
-	if s.text[s.i] == '0' {
-		s.i++ // JSON allows no digit after a leading 0, and the caller rejects one
-	} else if !s.digits() {
+	// Signs, leading zeros and the number of digits are not predictable, so none of them takes a branch.
+	s.i += linalg.OneIf(s.text[s.i] == '-')
+	first := s.i
+	if !s.digits() {
 		return false
+	}
+	if s.i > first+1 && s.text[first] == '0' {
+		s.i = first + 1 // JSON allows no digit after a leading 0, and the caller rejects one
+		return true
 	}
 	if s.text[s.i] == '.' {
 		s.i++
@@ -183,9 +184,7 @@ func (s *scanner) number() bool {
 // digits consumes one or more digits.
 func (s *scanner) digits() bool {
 	begin := s.i
-	for s.text[s.i]-'0' <= 9 {
-		s.i++
-	}
+	s.i = decimal.SkipDigits(s.text, s.i)
 	return s.i > begin || s.fail("a digit")
 }
 

@@ -155,7 +155,7 @@ func (s *Sum) multiplyPairs() {
 	rest, pairs := s.packed, 0
 	for i := range s.columns {
 		for j := i; j < s.columns; j++ {
-			setProducts(s.scratch[pairs*blockRows:], s.block[i*blockRows:], s.block[j*blockRows:])
+			linalg.MultiplyDoubles(columnOf(s.scratch, pairs), columnOf(s.block, i), columnOf(s.block, j))
 			pairs++
 			if (pairs+1)*blockRows > len(s.scratch) || pairs*s.width == len(rest) {
 				linalg.AddMul(rest[:pairs*s.width], s.scratch, blockRows, s.rows, s.right[:s.rows*s.width], s.width)
@@ -165,13 +165,7 @@ func (s *Sum) multiplyPairs() {
 	}
 }
 
-// setProducts multiplies two columns of a block element by element.
-func setProducts(dst, x, y []float64) {
-	dst, x, y = dst[:blockRows], x[:blockRows], y[:blockRows]
-	for r := 0; r < blockRows-3; r += 4 {
-		dst[r], dst[r+1], dst[r+2], dst[r+3] = x[r]*y[r], x[r+1]*y[r+1], x[r+2]*y[r+2], x[r+3]*y[r+3]
-	}
-}
+func columnOf(block []float64, j int) []float64 { return block[j*blockRows:][:blockRows] }
 
 // Finish completes the Hessian. It is the last call.
 func (s *Sum) Finish() {

@@ -163,7 +163,13 @@ func (p *Profile) addInteger(x float64, n int64) {
 
 // AddNotation counts how n cells write the number x.
 func (p *Profile) AddNotation(text []byte, x float64, n int64) {
-	if cell.IsPadded(text) {
+	fraction := x != math.Trunc(x)
+	if fraction {
+		p.Fractions += n
+		if hasThreeDecimals(text) {
+			p.ThreeDecimals += n
+		}
+	} else if cell.IsPadded(text) {
 		p.Padded += n
 	}
 	if isLong(x) && !bytes.ContainsAny(text, ".eE") {
@@ -172,16 +178,10 @@ func (p *Profile) AddNotation(text []byte, x float64, n int64) {
 			p.integers.addDigits(text, x, n)
 		}
 	}
-	if x != math.Trunc(x) {
-		p.Fractions += n
-		if hasThreeDecimals(text) {
-			p.ThreeDecimals += n
-		}
-	}
 	switch {
 	case mayBeGrouped(text):
 		p.Grouped += n
-	case x != math.Trunc(x) || math.Abs(x) < 1e15 && bytes.ContainsAny(text, ".,eE"):
+	case fraction || math.Abs(x) < 1e15 && bytes.ContainsAny(text, ".,eE"):
 		p.Unambiguous += n
 	}
 }

@@ -5,6 +5,7 @@ package decimal
 
 import (
 	"math"
+	"math/bits"
 	"strconv"
 )
 
@@ -12,6 +13,11 @@ import (
 var power = [...]float64{
 	1e0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15, 1e16, 1e17, 1e18, 1e19,
 	1e20, 1e21, 1e22, 1e23, 1e24, 1e25, 1e26, 1e27, 1e28, 1e29, 1e30, 1e31, 1e32, 1e33, 1e34, 1e35, 1e36, 1e37,
+}
+
+// wholePower[e] is 10^e.
+var wholePower = [...]uint64{
+	1e0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15, 1e16, 1e17, 1e18, 1e19,
 }
 
 // Float32 parses the decimal number that begins at text[i]. It returns the same value as strconv.ParseFloat with
@@ -97,11 +103,12 @@ func scale(mantissa uint64, exponent int) (float32, bool) {
 // is no number in plain decimal notation (so no nan, inf, hexadecimal digits or
 // underscores) or is beyond a float64.
 func Float64(cell []byte) (float64, bool) {
-	i, negative := 0, false
-	if len(cell) > 0 && (cell[0] == '-' || cell[0] == '+') {
-		negative = cell[0] == '-'
-		i++
+	if len(cell) == 0 {
+		return 0, false
 	}
+	// Signs and the number of decimals are not predictable, so neither takes a branch.
+	sign := oneIf(cell[0] == '-')
+	i := int(sign | oneIf(cell[0] == '+'))
 	mantissa, digits, exponent := uint64(0), -i, 0
 	for ; i < len(cell) && cell[i]-'0' <= 9; i++ {
 		mantissa = mantissa*10 + uint64(cell[i]-'0')
@@ -110,6 +117,10 @@ func Float64(cell []byte) (float64, bool) {
 	if i < len(cell) && cell[i] == '.' {
 		i++
 		exponent = i
+		if rest, ok := lastDigits(cell, i); ok {
+			mantissa = mantissa*wholePower[len(cell)-i] + rest
+			i = len(cell)
+		}
 		for ; i < len(cell) && cell[i]-'0' <= 9; i++ {
 			mantissa = mantissa*10 + uint64(cell[i]-'0')
 		}
@@ -138,16 +149,33 @@ func Float64(cell []byte) (float64, bool) {
 		} else {
 			value *= power[exponent]
 		}
-		if negative {
-			value = -value
-		}
-		return value, true
+		return math.Float64frombits(math.Float64bits(value) | sign<<63), true
+	}
+	if digits <= 19 && mantissa != 0 && -len(wholePower) < exponent && exponent <= 0 {
+		return math.Float64frombits(math.Float64bits(quotient(mantissa, wholePower[-exponent])) | sign<<63), true
 	}
 	if mantissa != 0 && exponent > 308 { // as in the id 12e34567, for which strconv would build an error
 		return 0, false
 	}
 	value, err := strconv.ParseFloat(string(cell), 64)
 	return value, err == nil
+}
+
+// quotient returns n/d, correctly rounded. Neither may be 0.
+func quotient(n, d uint64) float64 {
+	nShift, dShift := bits.LeadingZeros64(n), bits.LeadingZeros64(d)
+	n <<= nShift
+	q, remainder := bits.Div64(n>>2, n<<62, d<<dShift)
+	// q has 62 or 63 bits. With the lowest one set for a remainder, it rounds to 53 bits as the exact quotient does.
+	rounded := float64(int64(q | oneIf(remainder != 0)))
+	return rounded * math.Float64frombits(uint64(1023-62+dShift-nShift)<<52)
+}
+
+func oneIf(is bool) uint64 {
+	if is {
+		return 1
+	}
+	return 0
 }
 
 // parseExponent reads the signed digits at cell[i], and returns where they end. Huge exponents are clamped.

@@ -79,3 +79,22 @@ func FuzzFloat64(f *testing.F) {
 	}
 	f.Fuzz(checkFloat64)
 }
+
+// TestFloat64OfAllLengths has up to 21 digits, with the point anywhere, and sometimes with another byte among them.
+func TestFloat64OfAllLengths(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	for range 100_000 {
+		text := make([]byte, 1+r.IntN(22))
+		for i := range text {
+			text[i] = '0' + byte(r.IntN(10))
+		}
+		text[r.IntN(len(text))] = '.'
+		if r.IntN(4) == 0 {
+			text[r.IntN(len(text))] = "e-/:\xB0 "[r.IntN(6)]
+		}
+		checkFloat64(t, []string{"", "-", "+"}[r.IntN(3)]+string(text))
+	}
+	for _, nearTie := range []string{"9007199254740993", "9007199254740993.001", "4503599627370496.5", "4503599627370497.5"} {
+		checkFloat64(t, nearTie)
+	}
+}
