@@ -1,6 +1,7 @@
 package feature
 
 import (
+	"bytes"
 	"math"
 	"slices"
 
@@ -13,15 +14,23 @@ import (
 // a column of a batch is dense: vector kernels take it where it is, without a state for each cell. This is only an
 // optimization, and the general path gives the same results.
 
-// Dense returns the numbers of a column, or nil unless it is dense and all rows are still good.
+// Dense returns the numbers of a column, or nil unless it is dense and all rows are still good. In a fit, a column
+// of text is dense too once all its cells have been parsed as such numbers.
 func (in *Parser) Dense(column int) *stats.Dense {
 	n := &in.numbers[column]
 	if !in.AllGood() || in.Counts != nil {
 		return nil
 	}
+	c := &in.Batch.Columns[column]
+	if c.Kind == table.Text && c.Codes == nil && !n.probed {
+		if !n.fresh || in.applies || bytes.Count(n.States, []byte{CellPresent}) < len(n.States) {
+			return nil
+		}
+		c = &table.Column{Kind: table.Number, Numbers: n.Values}
+	}
 	if r := in.Binding.Readings[column]; !n.probed && !r.IsTime() && !r.IsFormattedNumber() {
 		n.probed = true
-		n.dense.Reset(denseOf(&in.Batch.Columns[column], in.Batch.Rows, in.applies))
+		n.dense.Reset(denseOf(c, in.Batch.Rows, in.applies))
 		if n.dense.Values != nil && !in.applies {
 			// By the time that a Fit needs the sums, the other columns have pushed this one out of the cache.
 			n.dense.Sum()

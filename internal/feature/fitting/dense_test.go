@@ -2,6 +2,7 @@ package fitting
 
 import (
 	"bytes"
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -82,5 +83,34 @@ func TestDenseColumnsChangeNothing(t *testing.T) {
 	}
 	if dense < 20 {
 		t.Errorf("only %d tables had a dense column", dense)
+	}
+}
+
+// Dense columns of text give the statistics of the general path, which takes batches of a few rows.
+func TestDenseTextChangesNothing(t *testing.T) {
+	r := rand.New(rand.NewPCG(4, 9))
+	for n := range 200 {
+		s, d := randomSpec(r), untidyData(r, 150)
+		if n%2 == 0 {
+			s.Rules = feature.Rules
+		}
+		p, numbers := d.plan(t, s), measurements(r, 150)
+		form := []string{"%v", "%.3f", "%.0f", "%08.0f", "%.2e"}[n%5]
+		fit := func(batchRows int) []byte {
+			f := p.NewFit()
+			for rows := range slices.Chunk(d.all(), batchRows) {
+				b := d.batch(p.Want(), rows)
+				var x table.Column
+				for _, row := range rows {
+					x.AddText(fmt.Appendf(nil, form, 500*numbers[row]))
+				}
+				b.Columns[slices.Index(p.Want(), 0)] = x
+				f.Add(b, BatchOrigin{Row: int64(rows[0])})
+			}
+			return fitBytes(t, f)
+		}
+		if !bytes.Equal(fit(10), fit(150)) {
+			t.Fatalf("table %d in %s: the statistics differ with %+v", n, form, s)
+		}
 	}
 }

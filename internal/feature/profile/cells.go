@@ -29,10 +29,23 @@ func (in *Counter) profileTimes(p *coltype.Profile, column int, assumed bool) {
 	}
 }
 
+// hasTypedDense reports whether a column is dense, and has no text whose notation would count.
+func (in *Counter) hasTypedDense(column int) bool {
+	return in.Batch.Columns[column].Kind == table.Number && in.Dense(column) != nil
+}
+
 // profileNumbers adds the cells of a column to its profile. In bad rows it only counts numbers that are parsed already.
 func (in *Counter) profileNumbers(p *coltype.Profile, column int, mode Mode) {
 	cells, rows := in.Frequencies(column)
 	n := cells.Numbers(column)
+	if d := in.Dense(column); d != nil {
+		p.AddDense(d, false)
+		c := in.Column(column)
+		for _, row := range n.Unusual {
+			p.AddNotation(c.Cell(int(row)), n.Values[row], 1)
+		}
+		return
+	}
 	p.AddNumbers(in.countAll(column).Values, n.Typed)
 	good := in.Count(column)
 	p.Missing += good.Absent

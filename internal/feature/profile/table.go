@@ -46,8 +46,8 @@ func (t *Table) Add(in *Counter, position func(row int) int64) {
 		case mode == Skipped:
 		case mode == Times || mode == LikelyTimes:
 			in.profileTimes(p, i, mode == LikelyTimes)
-		case in.Dense(i) != nil:
-			p.AddDense(in.Dense(i))
+		case in.hasTypedDense(i):
+			p.AddDense(in.Dense(i), true)
 		default:
 			in.profileNumbers(p, i, mode)
 		}

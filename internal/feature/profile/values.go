@@ -80,8 +80,8 @@ func (v *Values) bytes() int { return 96*len(v.entries) + 2*len(v.text) }
 // addColumn counts the cells of a column in the good rows. first is the position of row 0 in the dataset.
 func (v *Values) addColumn(in *Counter, column int, first int64) {
 	at := uint32(first)
-	if d := in.Dense(column); d != nil {
-		for _, x := range d.Values {
+	if in.hasTypedDense(column) {
+		for _, x := range in.Dense(column).Values {
 			v.addNumber(x, 1, at)
 		}
 		return

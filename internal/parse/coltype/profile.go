@@ -130,8 +130,8 @@ func (p *Profile) AddNumbers(values []stats.ValueCount, typed bool) {
 	}
 }
 
-// AddDense is AddNumbers for a dense column of a typed file.
-func (p *Profile) AddDense(d *stats.Dense) {
+// AddDense is AddNumbers for a dense column.
+func (p *Profile) AddDense(d *stats.Dense, typed bool) {
 	p.Numbers += int64(len(d.Values))
 	p.Magnitudes.AddDense(d)
 	p.Tails.AddDense(d)
@@ -142,16 +142,18 @@ func (p *Profile) AddDense(d *stats.Dense) {
 		// One short number suggests more, for which the search would not pay.
 		end := min(n+32, len(rest))
 		for _, x := range rest[n:end] {
-			if x != math.Trunc(x) {
+			if x == math.Trunc(x) {
+				p.addInteger(x, 1)
+			} else if typed {
 				p.addFraction(x, 1)
-			} else if p.Integers {
-				p.integers.add(x, 1)
 			}
 		}
 		rest = rest[end:]
 	}
-	p.Fractions += long
-	p.Unambiguous += long
+	if typed {
+		p.Fractions += long
+		p.Unambiguous += long
+	}
 }
 
 // addInteger counts n cells with the number x, if that is an integer and those are examined.
