@@ -130,8 +130,8 @@ func (p *Profile) AddNumbers(values []stats.ValueCount, typed bool) {
 	}
 }
 
-// AddDense is AddNumbers for a dense column of a typed file.
-func (p *Profile) AddDense(d *stats.Dense) {
+// AddDense is AddNumbers for a dense column.
+func (p *Profile) AddDense(d *stats.Dense, typed bool) {
 	p.Numbers += int64(len(d.Values))
 	p.Magnitudes.AddDense(d)
 	p.Tails.AddDense(d)
@@ -142,16 +142,18 @@ func (p *Profile) AddDense(d *stats.Dense) {
 		// One short number suggests more, for which the search would not pay.
 		end := min(n+32, len(rest))
 		for _, x := range rest[n:end] {
-			if x != math.Trunc(x) {
+			if x == math.Trunc(x) {
+				p.addInteger(x, 1)
+			} else if typed {
 				p.addFraction(x, 1)
-			} else if p.Integers {
-				p.integers.add(x, 1)
 			}
 		}
 		rest = rest[end:]
 	}
-	p.Fractions += long
-	p.Unambiguous += long
+	if typed {
+		p.Fractions += long
+		p.Unambiguous += long
+	}
 }
 
 // addInteger counts n cells with the number x, if that is an integer and those are examined.
@@ -163,7 +165,13 @@ func (p *Profile) addInteger(x float64, n int64) {
 
 // AddNotation counts how n cells write the number x.
 func (p *Profile) AddNotation(text []byte, x float64, n int64) {
-	if cell.IsPadded(text) {
+	fraction := x != math.Trunc(x)
+	if fraction {
+		p.Fractions += n
+		if hasThreeDecimals(text) {
+			p.ThreeDecimals += n
+		}
+	} else if cell.IsPadded(text) {
 		p.Padded += n
 	}
 	if isLong(x) && !bytes.ContainsAny(text, ".eE") {
@@ -172,16 +180,10 @@ func (p *Profile) AddNotation(text []byte, x float64, n int64) {
 			p.integers.addDigits(text, x, n)
 		}
 	}
-	if x != math.Trunc(x) {
-		p.Fractions += n
-		if hasThreeDecimals(text) {
-			p.ThreeDecimals += n
-		}
-	}
 	switch {
 	case mayBeGrouped(text):
 		p.Grouped += n
-	case x != math.Trunc(x) || math.Abs(x) < 1e15 && bytes.ContainsAny(text, ".,eE"):
+	case fraction || math.Abs(x) < 1e15 && bytes.ContainsAny(text, ".,eE"):
 		p.Unambiguous += n
 	}
 }
