@@ -1,5 +1,6 @@
 """The base of all estimators: it validates input as scikit-learn does, and builds a job from the parameters."""
 
+import functools
 import numbers
 import os
 from collections.abc import Collection, Mapping, Sequence
@@ -62,6 +63,12 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
         if not self.__sklearn_is_fitted__():
             check_is_fitted(self)
         return self.run_.model
+
+    @classmethod
+    @functools.cache
+    def _get_param_names(cls) -> list[str]:
+        """Return the names of the parameters. Finding them takes a tenth of a small fit."""
+        return list(super()._get_param_names())
 
     def get_params(self, deep: bool = True) -> dict[str, Any]:
         """Return the parameters. With `deep` they include the keys of the sections, such as `model__rank`."""

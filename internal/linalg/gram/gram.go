@@ -4,7 +4,12 @@
 // All arithmetic is in float64: sums in float32 would lose the small eigenvalues of nearly collinear columns.
 package gram
 
-import "parley/internal/linalg"
+import (
+	"sync"
+
+	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
+)
 
 const (
 	// blockRows is the length of a dense block. A power of two would put a row's values into the same cache sets.
@@ -36,16 +41,26 @@ type Sum struct {
 // column j and output k is j·outputs + k.
 func New(hessian []float64, keys, outputs int) *Sum {
 	d := keys / outputs
-	s := &Sum{hessian: hessian, columns: d, outputs: outputs, width: roundUp(outputs*(outputs+1)/2, lanes)}
-	s.block = make([]float64, roundUp(d, tileRows)*blockRows)
+	s := finished.Get().(*Sum)
+	s.hessian = hessian
+	s.columns = d
+	s.outputs = outputs
+	s.width = roundUp(outputs*(outputs+1)/2, lanes)
+	s.block = buffer.Zeros(s.block, roundUp(d, tileRows)*blockRows)
 	if outputs == 1 {
-		s.right = make([]float64, roundUp(d, tileColumns)*blockRows)
+		s.packed = s.packed[:0]
+		s.right = buffer.Zeros(s.right, roundUp(d, tileColumns)*blockRows)
 		return s
 	}
-	s.packed, s.right = make([]float64, d*(d+1)/2*s.width), make([]float64, blockRows*s.width)
-	s.scratch = make([]float64, max(s.width, 4*tileRows*blockRows))
+	s.packed = buffer.Zeros(s.packed, d*(d+1)/2*s.width)
+	s.right = buffer.Zeros(s.right, blockRows*s.width)
+	s.scratch = buffer.Zeros(s.scratch, max(s.width, 4*tileRows*blockRows))
 	return s
 }
+
+// finished has the memory of finished Sums. Each worker needs one for every pass and fold, which is larger than the rows
+// of a small job.
+var finished = sync.Pool{New: func() any { return new(Sum) }}
 
 func roundUp(n, unit int) int { return (n + unit - 1) / unit * unit }
 
@@ -140,8 +155,8 @@ func (s *Sum) multiply() {
 
 func (s *Sum) multiplyStrips() {
 	height := roundUp(s.columns, tileRows)
-	if s.packed == nil {
-		s.packed = make([]float64, height*roundUp(s.columns, tileColumns))
+	if len(s.packed) == 0 {
+		s.packed = buffer.Zeros(s.packed, height*roundUp(s.columns, tileColumns))
 	}
 	for j := 0; j < s.columns; j += tileColumns {
 		strip := s.packed[j*height:][:min(height, j+tileColumns)*tileColumns]
@@ -172,9 +187,15 @@ func (s *Sum) Finish() {
 	if s.rows > 0 {
 		s.multiply()
 	}
-	if s.packed == nil {
-		return
+	if len(s.packed) > 0 {
+		s.addPacked()
 	}
+	s.hessian = nil
+	finished.Put(s)
+}
+
+// addPacked adds the sums of the dense rows to the Hessian.
+func (s *Sum) addPacked() {
 	d, height := s.columns, roundUp(s.columns, tileRows)
 	for i := range d {
 		for j := i; j < d; j++ {

@@ -206,7 +206,14 @@ func (c *Codec) Reuse(encoded []byte) bool {
 }
 
 // Text is Bytes for a string.
-func (c *Codec) Text(s string) string { return string(c.Bytes([]byte(s))) }
+func (c *Codec) Text(s string) string {
+	if c.decoding {
+		return string(c.Bytes(nil))
+	}
+	c.Count(int64(len(s)))
+	c.data = append(c.data, s...)
+	return s
+}
 
 // CodeMap codes the entries of m in the order of their keys, with one function for keys and one for values.
 func CodeMap[K cmp.Ordered, V any](c *Codec, m map[K]V, key func(K) K, value func(V) V) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg/buffer"
+	"parley/internal/linalg/gemm"
 	"parley/internal/rows/batch"
 )
 
@@ -31,6 +32,10 @@ func (x *Expander) Expand(dst *batch.CSR, b *Block, first, end int) {
 	dst.Weights, dst.Exposure = part(b.Weights, first, end), part(b.Exposure, first, end)
 	dst.Folds = part(b.Folds, first, end)
 	dst.Offsets = append(slices.Grow(dst.Offsets, end-first+1), 0)
+	if b.isMatrix() {
+		x.expandMatrix(dst, b, first, end)
+		return
+	}
 	ordered, width := b.isOrdered(), len(b.Fields)|1
 	for first < end {
 		x.fillTile(b, first, min(end-first, max(16, tileCells/width)), width)
@@ -88,6 +93,34 @@ func (b *Block) isOrdered() bool {
 		}
 	}
 	return true
+}
+
+// isMatrix reports whether a block has nothing but a dense field for each of the first columns.
+func (b *Block) isMatrix() bool {
+	for i := range b.Fields {
+		if f := &b.Fields[i]; !f.IsDense() || int(f.Columns[0]) != i {
+			return false
+		}
+	}
+	return len(b.Fields) > 0 && len(b.Columns) == 0
+}
+
+// expandMatrix appends the nonzeros and offsets of some rows of such a block, which only have to be transposed.
+func (x *Expander) expandMatrix(dst *batch.CSR, b *Block, first, end int) {
+	const tileRows = 80 // a power of two would put a row's values into the same cache sets
+	width := len(b.Fields)
+	x.values = buffer.Resize(x.values, 2*tileRows*width)
+	byColumn, byRow := x.values[:tileRows*width], x.values[tileRows*width:]
+	for ; first < end; first += tileRows {
+		n := min(tileRows, end-first)
+		for j := range b.Fields {
+			copy(byColumn[j*tileRows:], b.Fields[j].Values[first:][:n])
+		}
+		gemm.Transpose(byRow, width, byColumn, tileRows, width, n)
+		for row := range slices.Chunk(byRow[:n*width], width) {
+			dst.AppendDense(row)
+		}
+	}
 }
 
 // fillTile collects the nonzeros of n rows from first on. Those of row i begin at i*width.
