@@ -18,8 +18,10 @@ import (
 // python/parley/_process.py is the other side.
 
 const (
-	// commandDone is written to standard error when a command has succeeded. One that fails ends the process as usual.
-	commandDone = "\x00done\x00"
+	// These are written to standard error before a command, and after one that has succeeded. One that fails ends the
+	// process as usual.
+	commandBegun = "\x00begun\x00"
+	commandDone  = "\x00done\x00"
 	// maxIdleTime is how long the process waits for another command.
 	maxIdleTime = 10 * time.Second
 	// maxIdleBytes is the most memory that it holds meanwhile, and it holds no more than an eighth of what it may use.
@@ -41,8 +43,7 @@ func repeatCommand() *cobra.Command {
 	return c
 }
 
-// runEach runs the command lines that arrive. It returns nil only between two of them, so a client that
-// sees the exit code 0 in place of commandDone knows that its command has not begun.
+// runEach runs the command lines that arrive, until it has waited for too long or holds too much memory.
 func runEach(ctx context.Context, requests *json.Decoder) error {
 	for {
 		next := make(chan []string, 1)
@@ -55,6 +56,9 @@ func runEach(ctx context.Context, requests *json.Decoder) error {
 		}
 		if len(args) == 0 {
 			return nil
+		}
+		if _, err := os.Stderr.WriteString(commandBegun); err != nil {
+			return err
 		}
 		if err := run(ctx, args); err != nil {
 			return err

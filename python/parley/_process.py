@@ -16,7 +16,8 @@ from ._progress import Progress
 
 # An interrupted command waits up to 20 seconds for its last checkpoint.
 STOP_SECONDS = 30
-# `parley repeat` writes this to standard error when a command has succeeded.
+# `parley repeat` writes these to standard error before a command, and after one that has succeeded.
+BEGUN = b"\0begun\0"
 DONE = b"\0done\0"
 
 
@@ -25,6 +26,8 @@ class Process:
 
     def __init__(self, binary: Path, arguments: Sequence[str] | None, env: Mapping[str, str]) -> None:
         self.inherited = inherited(env) if arguments is None else None
+        #: Whether the process has taken up the last command that was sent.
+        self.has_begun = False
         files = contextlib.ExitStack()
         self._stdout = files.enter_context(tempfile.TemporaryFile(buffering=0))  # noqa: SIM115
         reader, self._requests = os.pipe()
@@ -45,12 +48,9 @@ class Process:
         #: Ends the process. Garbage collection and the interpreter's exit call it too.
         self.close = weakref.finalize(self, _close, self._child, files, os.getpid())
 
-    def has_ended(self) -> bool:
-        """Report whether the process has exited."""
-        return self._child.poll() is not None
-
     def send(self, arguments: Sequence[str]) -> None:
-        """Begin a command. If the process has ended meanwhile, `wait` says so."""
+        """Ask for a command. If the process has ended meanwhile, `wait` returns at once, and it has not begun."""
+        self.has_begun = False
         self._stdout.seek(0)  # The process shares this position.
         self._stdout.truncate()
         encoded = [base64.b64encode(os.fsencode(argument)).decode() for argument in arguments]
@@ -74,7 +74,8 @@ class Process:
         """Read until the command ends, or is silent for `silence` seconds. Report whether it has written DONE."""
         while silence is None or select.select([self._stderr], [], [], silence)[0]:
             chunk = os.read(self._stderr, 65536)
-            text, done, _ = chunk.partition(DONE)
+            self.has_begun |= BEGUN in chunk
+            text, done, _ = chunk.rpartition(BEGUN)[2].partition(DONE)
             output.feed(text)
             if done or not chunk:
                 return bool(done)
@@ -113,26 +114,32 @@ def execute(
     binary: Path, arguments: Sequence[str], env: Mapping[str, str], output: Progress, reuse: bool
 ) -> tuple[int, bytes]:
     """Run a command, and return its exit code and standard output. With `reuse` its process may run others too."""
-    while True:
-        if reuse:
-            process = _take_idle(env) or Process(binary, None, env)
-            process.send(arguments)
-        else:
-            process = Process(binary, arguments, env)
+    if reuse and (process := _take_idle(env)):
+        process.send(arguments)
         code = process.wait(output)
-        printed = process.printed()
-        if code is None:
-            _idle.append(process)
-            return 0, printed
+        if process.has_begun:
+            return _finish(process, code)
+        process.close()  # It has stopped waiting, or was killed.
+    process = Process(binary, None if reuse else arguments, env)
+    if reuse:
+        process.send(arguments)
+    return _finish(process, process.wait(output))
+
+
+def _finish(process: Process, code: int | None) -> tuple[int, bytes]:
+    """Return the exit code and the standard output of a command, and keep its process if that waits for another."""
+    printed = process.printed()
+    if code is None:
+        _idle.append(process)
+    else:
         process.close()
-        if code != 0 or not reuse:  # Otherwise it has stopped waiting just before it got the command.
-            return code, printed
+    return code or 0, printed
 
 
 def _take_idle(env: Mapping[str, str]) -> Process | None:
     """Return a waiting process that is like a new one, and end those before it that are not."""
     with contextlib.suppress(IndexError):
-        while (process := _idle.pop()).inherited != inherited(env) or process.has_ended():
+        while (process := _idle.pop()).inherited != inherited(env):
             process.close()
         return process
     return None

@@ -114,15 +114,8 @@ def test_a_failed_fit_does_not_affect_the_next(matrix, started):
 def test_a_waiting_process_that_has_ended_is_replaced(matrix, started, ending):
     want = fitted(*matrix)
     started[0].send_signal(ending)
-    started[0].wait()
-    assert fitted(*matrix) == want
-
-
-def test_a_process_that_stops_waiting_as_a_fit_begins_is_replaced(matrix, started, monkeypatch):
-    want = fitted(*matrix)
-    started[0].send_signal(signal.SIGINT)
-    started[0].wait()
-    monkeypatch.setattr(_process.Process, "has_ended", lambda _: False)
+    if ending == signal.SIGINT:  # It would interrupt a command that came at the same time.
+        started[0].wait()
     assert fitted(*matrix) == want
 
 

@@ -18,7 +18,8 @@ type kernel struct {
 var kernels = map[string]kernel{
 	"copy":    {arguments: 1, apply: func(dst, a, _, _ []float32) { copy(dst, a) }},
 	"relu":    {arguments: 1, apply: func(dst, a, _, _ []float32) { linalg.ReLU(dst, a) }},
-	"sigmoid": unary(func(x float64) float64 { return 1 / (1 + math.Exp(-x)) }),
+	// It rounds as PyTorch does, since the logit of a value near 1 magnifies the last bit.
+	"sigmoid": unary(func(x float64) float64 { return float64(1 / (1 + float32(math.Exp(-x)))) }),
 	"tanh":    unary(math.Tanh),
 	"exp":     unary(math.Exp),
 	"log":     unary(math.Log),

@@ -86,6 +86,7 @@ class Cases(nn.Module):
         positive = x.abs() + 0.1
         roots = positive.log() + positive.log1p() + positive.rsqrt() + positive**0.5 + 1 / positive - x**2
         others = torch.where(x <= 0, -x, x.erf()) + torch.maximum(x, x.mean()) + torch.minimum(x, x.sum(0))
+        others = others + x.sigmoid().logit() + (60 * (x > 0) - 30.0).sigmoid().logit(1e-6)
         return flags, whole, (1 / whole).tanh(), roots, others, functional.normalize(x), n.bool(), x + torch.rand(6)
 
     def by_rows(self, x):

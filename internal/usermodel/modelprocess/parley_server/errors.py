@@ -111,7 +111,8 @@ def hint_for(error: BaseException) -> str:
             return (
                 f"the table {table} has only the rows of the batch, and its ids are renumbered to match. Look them up "
                 "as they arrive, and add no offsets: give each column an embedding of its own, as in an nn.ModuleDict. "
-                f"For integers that number the rows already, leave {table} out of model.tables."
+                f"For integers that number the rows already, leave {table} out of model.tables. "
+                "An id beyond those of the training data then fails, or reads another column's row."
             )
         return (
             "an embedding that is not in model.tables gets the data's own ids, which must be below its size. "

@@ -85,6 +85,12 @@ def clamp(g: Graph, out: Tensor, x: Tensor, low: Any = None, high: Any = None) -
     return x if high is None else g.apply("min", x, high)
 
 
+def logit(g: Graph, out: Tensor, x: Tensor, eps: float | None = None) -> Tensor:
+    if eps is not None and eps >= 0:
+        x = clamp(g, out, x, eps, float(1 - torch.tensor(eps, dtype=torch.float32)))
+    return g.apply("log", g.apply("div", x, g.apply("sub", 1, x)))
+
+
 def power(g: Graph, out: Tensor, x: Tensor, exponent: Any) -> Tensor:
     require(isinstance(exponent, (int, float)) and exponent in (2, 0.5))
     return g.apply("mul", x, x) if exponent == 2 else g.apply("sqrt", x)
@@ -248,6 +254,7 @@ RULES: dict[str, Rule] = {
     "reciprocal": lambda g, out, x: g.apply("div", 1, x),
     "rsqrt": lambda g, out, x: g.apply("div", 1, g.apply("sqrt", x)),
     "pow": power,
+    "logit": logit,
     "isnan": lambda g, out, x: g.apply("ne", x, x),
     "clamp": clamp,
     "clamp_min": clamp,
