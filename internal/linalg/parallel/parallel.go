@@ -44,6 +44,13 @@ func Spans(n, size, work int, part func(lo, hi int)) {
 	Do((n+size-1)/size, work, func(i int) { part(i*size, min(n, (i+1)*size)) })
 }
 
+// Map returns the results of f for all elements, in their order. It calls f as Do does.
+func Map[T, R any](elements []T, work int, f func(T) R) []R {
+	results := make([]R, len(elements))
+	Do(len(elements), work, func(i int) { results[i] = f(elements[i]) })
+	return results
+}
+
 // Try calls do with each number below n on all cores, and returns the error of the smallest number. A failure cancels
 // only the calls with larger numbers, so that error does not depend on timing.
 func Try(ctx context.Context, n int, do func(ctx context.Context, i int) error) error {
