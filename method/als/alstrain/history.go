@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -29,6 +30,33 @@ func (h *history) weightsOf(user int) []float32 { return h.weights[h.offsets[use
 // that the sums do not depend on the order in which the rows were read.
 func eventKey(item uint32, weight float32) uint64 {
 	return uint64(item)<<32 | uint64(math.Float32bits(weight))
+}
+
+// appendUsers appends some users. eventsOf appends the eventKeys of one to a slice, and is called on all cores.
+func (h *history) appendUsers(users int, eventsOf func(keys []uint64, user int) []uint64) {
+	const spanUsers, userWork = 512, 1000
+	parts := make([]struct {
+		history
+		keys []uint64
+	}, 8*runtime.GOMAXPROCS(0))
+	for first := 0; first < users; first += len(parts) * spanUsers {
+		n := min(users-first, len(parts)*spanUsers)
+		parallel.Spans(n, spanUsers, n*userWork, func(lo, hi int) {
+			p := &parts[lo/spanUsers]
+			p.history = history{offsets: p.offsets[:0], items: p.items[:0], weights: p.weights[:0]}
+			for u := first + lo; u < first+hi; u++ {
+				p.keys = eventsOf(p.keys[:0], u)
+				p.appendUser(p.keys)
+			}
+		})
+		for _, p := range parts[:(n+spanUsers-1)/spanUsers] {
+			for _, end := range p.offsets {
+				h.offsets = append(h.offsets, uint32(len(h.items))+end)
+			}
+			h.items = append(h.items, p.items...)
+			h.weights = append(h.weights, p.weights...)
+		}
+	}
 }
 
 // appendUser appends a user whose events are the given eventKeys. It sorts keys in place.
@@ -97,11 +125,8 @@ func (l *eventList) byUser(users int) (history, error) {
 			next[e.user]++
 		}
 	}
-	from := uint32(0)
-	for _, to := range next[:users] {
-		h.appendUser(keys[from:to])
-		from = to
-	}
+	starts := slices.Insert(next[:users], 0, 0) // next has advanced to the end of each user
+	h.appendUsers(users, func(own []uint64, u int) []uint64 { return append(own, keys[starts[u]:starts[u+1]]...) })
 	return h, nil
 }
 

@@ -108,16 +108,14 @@ func (h *history) ofUsers(users []int) history {
 // number are dropped.
 func (h *history) subset(numbers []int32, keep func(user int, item uint32) bool) history {
 	some := history{offsets: []uint32{0}}
-	var keys []uint64
-	for u := range len(h.offsets) - 1 {
-		keys = keys[:0]
+	some.appendUsers(len(h.offsets)-1, func(keys []uint64, u int) []uint64 {
 		for j, item := range h.itemsOf(u) {
 			if numbers[item] >= 0 && keep(u, item) {
 				keys = append(keys, eventKey(uint32(numbers[item]), h.weightsOf(u)[j]))
 			}
 		}
-		some.appendUser(keys)
-	}
+		return keys
+	})
 	return some
 }
 

@@ -6,14 +6,17 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 
 	"parley/internal/linalg/buffer"
+	"parley/internal/linalg/parallel"
 	"parley/internal/numeric/metric"
 	"parley/internal/plan"
 )
 
-// The trials of a step of the search do not depend on each other, so in a round of tuning each trainer runs one of them.
+// The trials of a step of the search do not depend on each other. In a round of tuning each trainer runs one of them,
+// and a single trainer runs them together.
 // Every round replays the search from its start, with the results so far. The search thus sees the same results in the same
 // order on any number of trainers. Trainers for which a step has no trial run those that later steps are likely to need.
 
@@ -50,6 +53,15 @@ func (x *search) runUnitWith(round plan.TuningRound, unit int, run func(*sample,
 	var missing []trial // of the step at which the replay has ended
 	var likely []trial  // of the steps after that one
 	chosen, err := x.choose(func(replay *search, step []trial) (rankings []*metric.Ranking, err error) {
+		if round.Units == 1 && !round.Timed && !round.Last {
+			beforeCut := step
+			if n := round.Cut - replay.count - 1; n >= 0 && n < len(step) {
+				beforeCut = step[:n]
+			}
+			if err := x.runTogether(known, beforeCut, run); err != nil {
+				return nil, err
+			}
+		}
 		for i, t := range step {
 			ranking := known[t]
 			if number := replay.count + i + 1; number == round.Cut || round.Last && ranking == nil {
@@ -58,11 +70,6 @@ func (x *search) runUnitWith(round plan.TuningRound, unit int, run func(*sample,
 				}
 				found.CutTrial = number
 				return rankings, errCut
-			}
-			if ranking == nil && round.Units == 1 && !round.Timed {
-				if ranking, err = run(x.sampleOf(t), t.Settings); err != nil {
-					return nil, err
-				}
 			}
 			if rankings = append(rankings, ranking); ranking == nil {
 				missing = append(missing, t)
@@ -97,6 +104,26 @@ func (x *search) runUnitWith(round plan.TuningRound, unit int, run func(*sample,
 		return found, nil
 	}
 	return found, err
+}
+
+// runTogether runs those of some trials that are not known yet, and adds their results. A trial has steps for only one
+// core, so several run at once, as long as their vectors need no more memory than those of one with the highest rank.
+func (x *search) runTogether(known results, trials []trial,
+	run func(*sample, settings) (*metric.Ranking, error)) error {
+	trials = slices.DeleteFunc(slices.Clone(trials), func(t trial) bool { return known[t] != nil })
+	atOnce := runtime.GOMAXPROCS(0)
+	for _, t := range trials {
+		atOnce = min(atOnce, maxRank/max(originRank, t.Settings.Rank))
+	}
+	rankings := make([]*metric.Ranking, len(trials))
+	err := parallel.TryAtOnce(context.Background(), len(trials), atOnce, func(_ context.Context, i int) (err error) {
+		rankings[i], err = run(x.sampleOf(trials[i]), trials[i].Settings)
+		return err
+	})
+	for i, t := range trials {
+		known[t] = rankings[i]
+	}
+	return err
 }
 
 // withSpare returns the trials that a step needs, followed by those of likely that have not run. It leaves out any that

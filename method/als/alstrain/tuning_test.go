@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"parley/internal/numeric/metric"
@@ -90,10 +91,10 @@ func TestIdleTrainersRunLaterTrials(t *testing.T) {
 	x := twoSampleSearch()
 	x.given.Rank, x.given.Alpha, x.given.Confidence = 8, 1, als.Linear
 	peaks := map[int]float64{4: x.at(point{}).L2, 1: x.at(point{l2: 6}).L2} // by sample.every
-	var wholeTrials int
+	var wholeTrials atomic.Int64
 	run := func(s *sample, o settings) (*metric.Ranking, error) {
 		if s.every == 1 {
-			wholeTrials++
+			wholeTrials.Add(1)
 		}
 		if s.every == 1 && o.L2 < peaks[4] {
 			return nil, errors.New("a trial that the search does not need has failed")
@@ -103,8 +104,8 @@ func TestIdleTrainersRunLaterTrials(t *testing.T) {
 	}
 	want, _, err := tuneInRounds(x, 1, run)
 	check(t, err)
-	if wholeTrials != 4 {
-		t.Errorf("one trainer runs %d trials on the whole sample, want the start and three moves up", wholeTrials)
+	if wholeTrials.Load() != 4 {
+		t.Errorf("one trainer runs %d trials on the whole sample, want the start and three moves up", wholeTrials.Load())
 	}
 	got, rounds, err := tuneInRounds(x, 8, run)
 	check(t, err)
