@@ -185,16 +185,26 @@ func cutPieces(requests []request, blocks []*block, sendsAhead bool) (pieces []p
 		}
 	}
 	onDisk := slices.ContainsFunc(blocks, func(k *block) bool { return k.onDisk })
-	// Four pieces for each core after the first balance the load. The minimum size amortizes clearing and merging a
-	// histogram.
-	size := max(8*chunkRows, total/(1+4*(runtime.GOMAXPROCS(0)-1)))
-	for i, n := range rows {
-		count := max(1, min(n/size, len(blocks)))
-		if onDisk {
-			count = min(len(blocks), max(count, 1+bytes/diskBytes))
-		}
-		for j := range count {
-			pieces = append(pieces, piece{i, len(blocks) * j / count, len(blocks) * (j + 1) / count, n / count})
+	mostBlocks := len(blocks)
+	if onDisk {
+		mostBlocks = 1 + (len(blocks)-1)/(1+bytes/diskBytes)
+	}
+	// Each piece takes a share of the rows that are left (guided self-scheduling), so the last ones are short. The
+	// minimum size amortizes clearing and merging a histogram.
+	cores, left := runtime.GOMAXPROCS(0), total
+	least := max(8*chunkRows, total/(16*cores))
+	order := buffer.Sequence[int](len(requests))
+	slices.SortFunc(order, func(a, b int) int { return rows[b] - rows[a] })
+	for _, i := range order {
+		for lo := 0; ; {
+			size := max(least, left/(2*cores-1))
+			hi := min(len(blocks), lo+mostBlocks, lo+1+size*len(blocks)/max(1, rows[i]))
+			n := rows[i] * (hi - lo) / max(1, len(blocks))
+			pieces = append(pieces, piece{i, lo, hi, n})
+			left -= n
+			if lo = hi; lo == len(blocks) {
+				break
+			}
 		}
 	}
 	slices.SortFunc(pieces, func(a, b piece) int {

@@ -2,6 +2,7 @@ package boost
 
 import (
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -39,6 +40,30 @@ func TestHistogramOfLongRows(t *testing.T) {
 		}
 		if !slices.Equal(new(scratch).build(l, r, blocks), words) {
 			t.Errorf("long bins %t: the histograms differ", r.long)
+		}
+	}
+}
+
+// TestPiecesBalanceTheCores gives each piece to the core that is free first, as parallel.Do does.
+func TestPiecesBalanceTheCores(t *testing.T) {
+	const blockRows = 1 << 15
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
+	tree := blockTree{order: make([]uint16, blockRows)}
+	tree.spans = slices.Grow(tree.spans, 1)[:1]
+	tree.spans[0][inBag].hi = blockRows
+	blocks := slices.Repeat([]*block{{codes: make([]codes, 1), trees: []blockTree{tree}}}, 128)
+	for _, cores := range []int{1, 2, 3, 8} {
+		for nodes := 1; nodes <= 3; nodes++ {
+			runtime.GOMAXPROCS(cores)
+			pieces, total := cutPieces(slices.Repeat([]request{{nodes: make([]leaf, 1)}}, nodes), blocks, false)
+			loads, sum := make([]int, cores), 0
+			for _, p := range pieces {
+				loads[slices.Index(loads, slices.Min(loads))] += (p.hi - p.lo) * blockRows
+				sum += (p.hi - p.lo) * blockRows
+			}
+			if sum != total || cores*slices.Max(loads) > total+total/12 || cores == 1 && len(pieces) != nodes {
+				t.Errorf("%d nodes of %d rows in all: %d pieces give the cores %v", nodes, total, len(pieces), loads)
+			}
 		}
 	}
 }
