@@ -8,6 +8,7 @@ import (
 	"parley/internal/feature/screening"
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
+	"parley/internal/linalg/parallel"
 	"parley/runner/selection"
 )
 
@@ -24,20 +25,21 @@ const (
 func (d *jobDraft) propose(space *selection.Space, all *trialSample, crosses bool) {
 	t := &trialSample{survey: d.survey, rows: linalg.Shuffle(slices.Clone(all.rows))[:min(len(all.rows), screenedRows)]}
 	s := d.newScreening(t.column(d.survey.Label.Column))
-	var singles []*screening.Grouping
 	isQuantity := func(c *Column) bool { return c.isNumeric() && !c.mayBeCodes() && d.given.Data.Read[c.Name] == "" }
 	crosses = crosses && len(slices.DeleteFunc(slices.Clone(d.inputs), isQuantity)) > 1
 	onlyCodes := !crosses && d.titles() == nil // whether a column holds codes does not depend on the others
-	for _, c := range d.inputs {
-		if !d.isFeature(c) || onlyCodes && !c.mayBeCodes() {
-			continue
-		}
+	screened := slices.DeleteFunc(slices.Clone(d.inputs), func(c *Column) bool {
+		return !d.isFeature(c) || onlyCodes && !c.mayBeCodes()
+	})
+	singles := parallel.Map(screened, cellWork*len(screened)*len(t.rows), func(c *Column) *screening.Grouping {
 		values := t.column(c.Name)
 		if d.given.Data.Read[c.Name] == "category" {
 			values.Numbers = nil
 		}
-		g := s.Single(c.Name, values.Texts, values.Numbers, c.Distinct, c.mayBeCodes())
-		if singles = append(singles, g); g.Columns != nil && c.isNumeric() && d.given.Data.Read[c.Name] == "" {
+		return s.Single(c.Name, values.Texts, values.Numbers, c.Distinct, c.mayBeCodes())
+	})
+	for i, c := range screened {
+		if singles[i].Columns != nil && c.isNumeric() && d.given.Data.Read[c.Name] == "" {
 			space.Codes = append(space.Codes, c.Name)
 			space.MayBeOrdered = space.MayBeOrdered || c.mayCountTime() || c.isCount(false)
 		}

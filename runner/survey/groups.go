@@ -10,6 +10,7 @@ import (
 	"parley/internal/feature/profile"
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
+	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/decimal"
@@ -91,7 +92,7 @@ func (s *Survey) relatedSample(columns []*Column) *related.Sample {
 	} else {
 		sample.Labels = pick(label.sample.Numbers, rows)
 	}
-	for _, c := range columns {
+	sample.Columns = parallel.Map(columns, cellWork*len(columns)*len(rows), func(c *Column) related.Column {
 		column := related.Column{Categorical: c.sample.Numbers == nil}
 		if column.Categorical {
 			column.Cells = buffer.Map(rows, func(row int) uint32 { return valueKey(c.sample.Texts[row]) })
@@ -102,8 +103,8 @@ func (s *Survey) relatedSample(columns []*Column) *related.Sample {
 		if column.Categorical && c.Numbers != nil {
 			column.Numbers = pick(profile.ReadCells(c.sample.Texts, cell.AsNumber).Numbers, rows)
 		}
-		sample.Columns = append(sample.Columns, column)
-	}
+		return column
+	})
 	return sample
 }
 

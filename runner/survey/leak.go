@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"parley/internal/diagnostics/leakage"
+	"parley/internal/linalg/parallel"
 )
 
 // These limits are looser than those of the warning in training, since a profile only suggests what to look at.
@@ -26,12 +27,13 @@ func (s *Survey) findLeaks() {
 	if target.Minority() < leakRows {
 		return
 	}
-	for i := range s.Columns {
+	leaks := make([]bool, len(s.Columns))
+	parallel.Do(len(s.Columns), cellWork*len(s.Columns)*len(rows), func(i int) {
 		c := &s.Columns[i]
 		var left float64
 		switch {
 		case c == label, c.isID(), c.Type == Unread, regression && c.datesRows(): // a trend is no leak
-			continue
+			return
 		case c.Type == Text: // only test whether the text is missing
 			cells := pick(c.sample.Texts, rows)
 			for row, text := range cells {
@@ -43,7 +45,10 @@ func (s *Survey) findLeaks() {
 		default:
 			left = target.ErrorByCategories(pick(c.sample.Texts, rows))
 		}
-		if left <= leakError*target.NullError() {
+		leaks[i] = left <= leakError*target.NullError()
+	})
+	for i, c := range s.Columns {
+		if leaks[i] {
 			s.Label.Leaks = append(s.Label.Leaks, c.Name)
 		}
 	}

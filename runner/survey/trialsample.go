@@ -11,6 +11,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
+	"parley/internal/linalg/parallel"
 	"parley/internal/parse/cell"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -19,6 +20,9 @@ import (
 
 // These bound the sample on which variants are tried, and so the time and the memory of the choice.
 const trialRows, trialCells, trialBytes, trialOutputs = 1 << 16, 6_000_000, 64 << 20, 1 << 18
+
+// cellWork is about the nanoseconds that it takes to print, hash or sort a cell of a sample.
+const cellWork = 50
 
 // trialRows returns the size of the sample for trials, which has whole cells.
 func (s *Survey) trialRows() int64 {
@@ -119,22 +123,28 @@ func (t *trialSample) column(name string) profile.Cells {
 }
 
 // csv returns the sample as the text of a csv file.
-func (t *trialSample) csv() (text []byte) {
-	line := func(cellOf func(c *Column) string) {
+func (t *trialSample) csv() []byte {
+	const spanRows = 1024
+	appendLine := func(text []byte, cellOf func(c *Column) string) []byte {
 		for i := range t.survey.Columns {
 			cell := cellOf(&t.survey.Columns[i])
 			text = append(csv.AppendCell(text, []byte(cell), ',', cell == ""), ',')
 		}
 		text[len(text)-1] = '\n'
+		return text
 	}
-	line(func(c *Column) string { return c.Name })
-	for _, row := range t.rows {
-		line(func(c *Column) string {
-			if t.counts != "" && c.Name == t.counts {
-				return "1"
-			}
-			return t.survey.trials.Cell(row, c.position)
-		})
-	}
-	return text
+	spans := slices.Collect(slices.Chunk(t.rows, spanRows))
+	lines := parallel.Map(spans, cellWork*len(t.survey.Columns)*len(t.rows), func(rows []int) (text []byte) {
+		for _, row := range rows {
+			text = appendLine(text, func(c *Column) string {
+				if t.counts != "" && c.Name == t.counts {
+					return "1"
+				}
+				return t.survey.trials.Cell(row, c.position)
+			})
+		}
+		return text
+	})
+	header := appendLine(nil, func(c *Column) string { return c.Name })
+	return slices.Concat(slices.Insert(lines, 0, header)...)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/parallel"
 )
 
 // Table is a sample of rows, in which each cell is replaced by a hash.
@@ -53,8 +54,8 @@ type copySearch struct {
 // at each visit of a patient.
 func (t *Table) Copies() *Copies {
 	s := &copySearch{Table: t, labels: GroupBy(t.Labels)}
-	for i, cells := range t.Columns {
-		s.columns = append(s.columns, GroupBy(cells))
+	s.columns = parallel.Map(t.Columns, len(t.Columns)*len(t.Labels), GroupBy)
+	for i := range s.columns {
 		if s.columns[i].repeats() >= leastOriginals {
 			s.order = append(s.order, i)
 		}
@@ -83,11 +84,12 @@ func (s *copySearch) companions(anchor int) []int {
 	chosen, agreements := []int{anchor}, make([]float64, len(s.columns))
 	for _, least := range []float64{slightly, clearly} {
 		equal := GroupBy(s.keys(chosen))
-		for _, c := range s.order {
+		parallel.Do(len(s.order), len(s.order)*len(s.Labels), func(i int) {
+			c := s.order[i]
 			if agreements[c] = 0; !slices.Contains(chosen, c) {
 				agreements[c] = equal.agreement(s.columns[c], leastOriginals)
 			}
-		}
+		})
 		if slices.Max(agreements) < least {
 			break
 		}

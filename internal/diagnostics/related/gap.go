@@ -9,6 +9,7 @@ import (
 
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
+	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 )
 
@@ -80,11 +81,11 @@ func (s *Sample) Gap() *Gap {
 	}
 	s.byLabel = GroupBy(buffer.Map(s.Labels, math.Float64bits))
 	var candidates []groupKey
-	for i := range s.Columns {
+	parallel.Do(len(s.Columns), len(s.Columns)*len(s.Labels), func(i int) {
 		if c := &s.Columns[i]; !c.Counter && !c.splits && (c.Categorical || c.isWhole()) {
 			c.values = GroupBy(c.Cells)
 		}
-	}
+	})
 	for i := range s.Columns {
 		if k, ok := s.asGroups(i); ok {
 			candidates = append(candidates, k)

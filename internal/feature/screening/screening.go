@@ -3,7 +3,8 @@
 // A [Grouping] of the rows is represented by the mean label of the earlier rows of each row's group, which never
 // includes the row's own label. Forward selection in a linear regression on these means then finds the groupings that
 // add something to the others. Package profile thus tells quantities from ids, and drafts find the crosses that are
-// worth a trial. The results have the same bits on all machines. A [Screening] is not safe for concurrent use.
+// worth a trial. The results have the same bits on all machines. A [Screening] may measure different groupings
+// concurrently, but not while it chooses one.
 //
 // [IntegerLabel] (task.go) tells classes from quantities, by the [LabelMeans] of the rows.
 package screening
@@ -17,6 +18,7 @@ import (
 
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
+	"parley/internal/linalg/parallel"
 )
 
 const (
@@ -119,23 +121,27 @@ func (s *Screening) ByBins(numbers []float64, bins int) *Grouping {
 func (s *Screening) Crosses(singles []*Grouping, mostGroups int) (crosses []*Grouping) {
 	var open []*Grouping
 	var seen [][]string
-	extend := func(a *Grouping) {
-		for _, b := range singles {
-			columns := slices.Sorted(slices.Values(slices.Concat(a.Columns, b.Columns)))
-			isSeen := slices.ContainsFunc(seen, func(c []string) bool { return slices.Equal(c, columns) })
-			if isSeen || len(columns) > mostCrossParts || slices.Contains(a.Columns, b.Columns[0]) {
-				continue
+	work := len(singles) * len(s.targets[0])
+	extend := func(parts ...*Grouping) {
+		var pairs [][2]*Grouping
+		for _, a := range parts {
+			for _, b := range singles {
+				columns := slices.Sorted(slices.Values(slices.Concat(a.Columns, b.Columns)))
+				isSeen := slices.ContainsFunc(seen, func(c []string) bool { return slices.Equal(c, columns) })
+				if !isSeen && len(columns) <= mostCrossParts && !slices.Contains(a.Columns, b.Columns[0]) {
+					seen = append(seen, columns)
+					pairs = append(pairs, [2]*Grouping{a, b})
+				}
 			}
-			seen = append(seen, columns)
+		}
+		for i, g := range parallel.Map(pairs, work, func(p [2]*Grouping) *Grouping { return s.cross(p[0], p[1]) }) {
 			// A cross with hardly more groups than one of its parts would only repeat that part.
-			if g := s.cross(a, b); 10*g.size > 11*max(a.size, b.size) {
+			if 10*g.size > 11*max(pairs[i][0].size, pairs[i][1].size) {
 				open = append(open, g)
 			}
 		}
 	}
-	for _, g := range singles {
-		extend(g)
-	}
+	extend(singles...)
 	if len(singles) > 2 {
 		whole := singles[0]
 		for _, g := range singles[1:] {
@@ -154,9 +160,7 @@ func (s *Screening) Crosses(singles []*Grouping, mostGroups int) (crosses []*Gro
 		}
 		s.Choose(best)
 		crosses = append(crosses, best)
-		for _, g := range open {
-			s.Measure(g)
-		}
+		parallel.Do(len(open), work, func(i int) { s.Measure(open[i]) })
 		extend(best)
 	}
 	return crosses
