@@ -85,7 +85,7 @@ func (c *chooser) trainAndValidate(ctx context.Context,
 	}
 	c.early = slices.DeleteFunc(c.early, func(e earlyTrial) bool { return slices.Contains(fits, e.fit) })
 	expected := slices.Clone(fits)
-	for _, t := range likely[:min(len(likely), max(0, c.pool.room.trainers-len(trials)))] {
+	for _, t := range likely[:min(len(likely), c.earlyTrials(len(trials)))] {
 		expected = append(expected, c.fitOf(ctx, t))
 	}
 	c.pool.expect(expected)
@@ -108,6 +108,16 @@ func (c *chooser) trainAndValidate(ctx context.Context,
 		return ctx.Err()
 	}
 	return results, c.until(ctx, c.limit.time, func(ctx context.Context) error { return c.pool.train(ctx, fits, done) })
+}
+
+// earlyTrials returns how many likely trials may start beside some needed ones. In this process a wrong guess takes cores
+// from the others, so only the second trial starts early. It is all but certain, and the two fill each other's serial
+// steps. That delays the first result, which a time limit might then cut off.
+func (c *chooser) earlyTrials(needed int) int {
+	if !c.onCluster() && c.limit.steps == 1 && c.limit.time == 0 {
+		return 1
+	}
+	return max(0, c.pool.room.trainers-needed)
 }
 
 // fitOf returns the fit of a trial, which is the same one until the search has asked for it.

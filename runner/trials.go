@@ -91,18 +91,20 @@ func (p *trialPool) disconnect() {
 
 func (p *trialPool) isRemote() bool { return p.cluster.uploads != nil }
 
-// assumeSmall says that the trials on a cluster are those of a sample. None has to run alone first to show its size,
-// and none gets more nodes than it needs for its memory, since they would mostly wait for the network.
+// assumeSmall says that the trials are those of a sample. None has to run alone first to show its size, and none gets
+// more nodes than it needs for its memory, since they would mostly wait for the network.
 func (p *trialPool) assumeSmall(ctx context.Context) {
+	p.room.need = 1
 	if p.isRemote() {
 		status, _ := p.cluster.Status(ctx, "") // the first trial reports a cluster that does not answer
 		p.room.useMembers(status.GetMembers())
-		p.room.need, p.narrow = 1, true
+		p.narrow = true
 	}
 }
 
 // expect names the fits that later calls of train will probably ask for, the most urgent first. They run on nodes that
-// would be idle otherwise. Those of an earlier call that are not among them are stopped.
+// would be idle otherwise, or beside the needed ones if this process has room. Those of an earlier call that are not among
+// them are stopped.
 func (p *trialPool) expect(fits []*tune.FoldRun) {
 	for _, f := range p.expected {
 		if t := p.trials[f]; t != nil && t.isRunning() && !slices.Contains(fits, f) {

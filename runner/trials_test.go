@@ -126,6 +126,26 @@ func TestExpectedTrialsRunEarlyAndOnlyOnce(t *testing.T) {
 	f.equal("the other is stopped", errors.Is(trials[1].result.Err, errAbandoned), true)
 }
 
+func TestExpectedTrialRunsEarlyInAProcessWithRoom(t *testing.T) {
+	f := newFixture(t)
+	run := f.begin(Request{})
+	t.Cleanup(run.end)
+	for _, c := range []struct {
+		cores  int
+		memory int64
+		early  bool
+	}{{2, 2 * memoryPerTrial, true}, {1, 2 * memoryPerTrial, false}, {2, memoryPerTrial, false}} {
+		pool := panics.Must(run.startTrials(t.Context(), f.load(), true))
+		pool.assumeSmall(t.Context())
+		pool.room.cores, pool.room.memory = c.cores, c.memory
+		pool.expect([]*tune.FoldRun{f.fit("model.l2=2")})
+		expected := pool.trialsOf(pool.expected)[0]
+		f.must(pool.train(t.Context(), []*tune.FoldRun{f.fit()}, func(int) error { return nil }))
+		f.equal("it has started", expected.isStarted(), c.early)
+		pool.disconnect()
+	}
+}
+
 func TestTrialsBeginBesideTheFirstOnceItsSizeIsKnown(t *testing.T) {
 	f := newFixture(t)
 	pool, _ := f.usePool()

@@ -65,7 +65,8 @@ func (p *trialPool) startNext(ctx context.Context, needed []*trial) bool {
 			places--
 		}
 	}
-	if places <= 0 || next >= len(needed) && (free < least || !p.isRemote()) {
+	hasSpare := p.isRemote() && free >= least || !p.isRemote() && p.room.places() > 1
+	if places <= 0 || next >= len(needed) && !hasSpare {
 		return false
 	}
 	trainers := least
