@@ -153,9 +153,13 @@ func (c *hostRowCache) partition() (keys *ColumnPartition, changed bool) {
 		// A worker's list of columns is stored in encoded form. Mark adds columns to the index, and Number gives them
 		// their positions and returns them in ascending order.
 		places := batch.NewColumnIndex(p.Train.Columns)
-		for _, o := range workers {
-			places.Mark(o.columns.decode())
-		}
+		var marking sync.Mutex
+		parallel.Do(len(workers), len(workers)*pulled, func(i int) {
+			columns := workers[i].columns.decode()
+			marking.Lock()
+			defer marking.Unlock()
+			places.Mark(columns)
+		})
 		if columns := places.Number(); !nearlyAll(len(columns), p) {
 			c.places = places
 			c.pulled = columns

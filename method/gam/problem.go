@@ -219,12 +219,13 @@ func (p *problem) setGroups() {
 }
 
 func (p *problem) setLineColumns() {
-	p.lineColumns = [][]float64{slices.Repeat([]float64{1}, p.rows())}
-	for curve, line := range p.lines {
+	p.lineColumns = make([][]float64, 1+len(p.lines))
+	p.lineColumns[0] = slices.Repeat([]float64{1}, p.rows())
+	parallel.Do(len(p.lines), rowWork*len(p.lines)*p.rows(), func(curve int) {
 		column, s := make([]float64, p.rows()), p.shapes[curve]
-		s.addTo(column, p.design, 0, s.toCells(nil, line.values))
-		p.lineColumns = append(p.lineColumns, column)
-	}
+		s.addTo(column, p.design, 0, s.toCells(nil, p.lines[curve].values))
+		p.lineColumns[1+curve] = column
+	})
 }
 
 func (p *problem) setLoss(of *plan.Plan) {

@@ -12,6 +12,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
+	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/plan/scaling"
@@ -109,21 +110,27 @@ func columnNames(t *feature.Transform, columns int64) (names []uint64) {
 }
 
 // rowHashes returns a hash of the label and the features of each row that has a weight.
-func rowHashes(rows *batch.CSR, names []uint64) (hashes []uint32) {
-	for row, label := range rows.Labels {
-		hash := linalg.Mix(uint64(math.Float32bits(label)))
-		for at := rows.Offsets[row]; at < rows.Offsets[row+1]; at++ {
-			name := uint64(rows.Columns[at])
-			if name < uint64(len(names)) {
-				name = names[name]
+func rowHashes(rows *batch.CSR, names []uint64) []uint32 {
+	const spanRows = 4096
+	spans := make([][]uint32, 1+rows.Rows()/spanRows)
+	parallel.Spans(rows.Rows(), spanRows, len(rows.Values), func(lo, hi int) {
+		var hashes []uint32
+		for row := lo; row < hi; row++ {
+			hash := linalg.Mix(uint64(math.Float32bits(rows.Labels[row])))
+			for at := rows.Offsets[row]; at < rows.Offsets[row+1]; at++ {
+				name := uint64(rows.Columns[at])
+				if name < uint64(len(names)) {
+					name = names[name]
+				}
+				hash += cellHash(name, rows.Values[at])
 			}
-			hash += cellHash(name, rows.Values[at])
+			if batch.Weight(rows.Weights, row) > 0 {
+				hashes = append(hashes, uint32(hash))
+			}
 		}
-		if batch.Weight(rows.Weights, row) > 0 {
-			hashes = append(hashes, uint32(hash))
-		}
-	}
-	return hashes
+		spans[lo/spanRows] = hashes
+	})
+	return slices.Concat(spans...)
 }
 
 func cellHash(column uint64, value float32) uint64 {

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"parley/internal/feature"
+	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/rows/dictionary"
 	"parley/internal/rows/table"
@@ -86,14 +87,16 @@ func (f *Fit) UnseenIn(t *feature.Transform, test *Fit) []param.Warning {
 	}
 	parts := f.module.unseen(&test.module, f.plan.tables, share)
 	trained, tested := f.features.dictionaries(), test.features.dictionaries()
-	for i := range def.States {
-		spec := &def.Config.Features[i]
-		if !spec.IsPlain() {
-			continue
+	counts := make([]unseenCategoryStats, len(def.States))
+	parallel.Do(len(counts), int(t.Columns()), func(i int) {
+		if spec := &def.Config.Features[i]; spec.IsPlain() {
+			counts[i] = unseenCategoriesOf(&def.States[i], trained[spec.Name()], tested[spec.Name()])
 		}
-		n := unseenCategoriesOf(&def.States[i], trained[spec.Name()], tested[spec.Name()])
+	})
+	for i, n := range counts {
 		if n.notable(share) {
-			parts = append(parts, fmt.Sprintf("%s in %d of %d rows (such as %s)", spec.Name(), n.unseen, n.rows, table.Quote(n.example)))
+			parts = append(parts, fmt.Sprintf("%s in %d of %d rows (such as %s)", def.Config.Features[i].Name(),
+				n.unseen, n.rows, table.Quote(n.example)))
 		}
 	}
 	if len(parts) == 0 {

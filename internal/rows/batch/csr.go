@@ -135,28 +135,6 @@ func (c *CSR) Add(rows *CSR, keep func(i int) bool) {
 	}
 }
 
-// Transposed returns the nonzeros by column, of which there are d, and by row within each: those
-// of column i are offsets[i] to offsets[i+1].
-func (c *CSR) Transposed(d int) (offsets, rows []uint32, values []float32) {
-	offsets = make([]uint32, d+1)
-	for _, column := range c.Columns {
-		offsets[column+1]++
-	}
-	for i := range d {
-		offsets[i+1] += offsets[i]
-	}
-	next := slices.Clone(offsets)
-	rows, values = make([]uint32, len(c.Columns)), make([]float32, len(c.Columns))
-	for i := range len(c.Offsets) - 1 {
-		for j := c.Offsets[i]; j < c.Offsets[i+1]; j++ {
-			to := &next[c.Columns[j]]
-			rows[*to], values[*to] = uint32(i), c.Values[j]
-			*to++
-		}
-	}
-	return offsets, rows, values
-}
-
 // join appends m factors to n of them; either may be nil: all 1.
 func join(a []float32, n int, b []float32, m int) []float32 {
 	if a == nil && b == nil {
