@@ -67,7 +67,7 @@ def large_table(parley: Path) -> None:
     )
     subprocess.run([parley, "train", job, "output=first"], capture_output=True, check=True)
     keys = [job, f"data.train={Path.cwd()}/next.parquet", f"model.init={Path.cwd()}/first"]
-    _, alone = speedup.train_alone(parley, keys)
+    _, _, alone = speedup.train_alone(parley, keys)
     report = train_on_rack(parley, keys, "--nodes=8", "--gb=0.5").report
     if report["model_sha256"] != alone["model_sha256"]:
         sys.exit("error: the job has another hash on the rack than in one process")
@@ -86,7 +86,7 @@ def early_stopping(parley: Path) -> None:
             run={"epochs": 100, "batch": 256, "workers": 1, "ranges": 6},
         )
         stopping = [job, f"run.stop.patience={PATIENCE}"]
-        _, stopped = speedup.train_alone(parley, stopping)
+        _, _, stopped = speedup.train_alone(parley, stopping)
         ran = stopped["epochs"] + PATIENCE
         plain = [job, f"run.epochs={ran}"]
         print(f"{model['kind']}: epoch {stopped['epochs']} of {ran} is the best")

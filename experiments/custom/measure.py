@@ -64,7 +64,7 @@ def describe(report: dict[str, Any]) -> str:
 
 
 def one_core(o: Options, directory: Path) -> None:
-    seconds, report = speedup.train_alone(o.parley, write_job(o, directory, workers=1))
+    seconds, _, report = speedup.train_alone(o.parley, write_job(o, directory, workers=1))
     print(f"Parley's whole command: {seconds:.1f} processor seconds, {o.rows / seconds:.0f} rows/s, {describe(report)}")
     print(f"  seconds by phase: {report['seconds']}", flush=True)
     lines = subprocess.check_output([*write_order(o, directory, ranks=1), "0"], text=True).splitlines()
@@ -83,7 +83,7 @@ def train_on_rack(o: Options, job: list[str], *limits: str) -> rack.Outcome:
 
 def on_rack(o: Options, directory: Path) -> None:
     job = write_job(o, directory, workers=o.nodes)
-    seconds, alone = speedup.train_alone(o.parley, job)
+    seconds, _, alone = speedup.train_alone(o.parley, job)
     print(f"one process: {seconds:.1f} processor seconds, {describe(alone)}", flush=True)
     outcome = train_on_rack(o, job, f"--share={o.share}")
     if outcome.report["model_sha256"] != alone["model_sha256"]:

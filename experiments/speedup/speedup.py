@@ -7,6 +7,7 @@ import json
 import os
 import shutil
 import signal
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -24,6 +25,7 @@ from workloads import WORKLOADS
 
 Options = argparse.Namespace
 HERE = Path(__file__).resolve().parent
+IDLE_JOBS = "default", "als", "logistic-12m", "wide_deep", "gbdt-clicks", "fm", "lsi", "lda"
 
 
 def data_of(options: Options, kind: str) -> Path:
@@ -34,17 +36,17 @@ def data_of(options: Options, kind: str) -> Path:
     return WORKLOADS[kind].generate(options.work, max(1, round(WORKLOADS[kind].rows * options.scale)))
 
 
-def train_alone(parley: Path, job: list[str]) -> tuple[float, dict[str, Any]]:
-    """Trains in one process with an empty cache, and returns the processor seconds and the report."""
+def train_alone(parley: Path, job: list[str], cores: int = 1) -> tuple[float, float, dict[str, Any]]:
+    """Trains in one process with an empty cache, and returns the processor and elapsed seconds, and the report."""
     with tempfile.TemporaryDirectory() as directory:
-        environment = dict(os.environ, GOMAXPROCS="1", XDG_CACHE_HOME=directory)
+        environment = dict(os.environ, GOMAXPROCS=str(cores), XDG_CACHE_HOME=directory)
         command, before = [str(parley), "train", *job, f"output={directory}/out"], os.times()
         done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
         if done.returncode != 0:
             raise Failed(f"{parley} has failed:\n{done.stderr}")
         after = os.times()
         seconds = after.children_user + after.children_system - before.children_user - before.children_system
-        return seconds, json.loads(Path(directory, "out/report.json").read_text())
+        return seconds, after.elapsed - before.elapsed, json.loads(Path(directory, "out/report.json").read_text())
 
 
 def train_on_rack(options: Options, job: list[str], keep: Path | None = None) -> rack.Outcome:
@@ -59,7 +61,7 @@ def measure(options: Options) -> None:
     for kind in options.kinds:
         with tempfile.TemporaryDirectory() as directory:
             job = WORKLOADS[kind].arguments(data_of(options, kind), Path(directory))
-            seconds, alone = train_alone(options.parley, job)
+            seconds, _, alone = train_alone(options.parley, job)
             print(f"{kind}, one process: {seconds:.1f} processor seconds, {alone['metrics']}", flush=True)
             outcome = train_on_rack(options, job)
         if outcome.report["model_sha256"] != alone["model_sha256"]:
@@ -67,6 +69,26 @@ def measure(options: Options) -> None:
         times = seconds / options.share, outcome.seconds
         moved = sum(outcome.report["bytes"].values())
         results.append(options.results, results.Result(kind, *times, moved / 1e6, max(outcome.link_bytes) / 1e6))
+
+
+def measure_idle_time(options: Options) -> None:
+    """Prints for how long cores are idle in each job. Any other work on the machine would count as idle time."""
+    available = sorted(os.sched_getaffinity(0))
+    if len(available) < options.cores:
+        raise Failed(f"this machine has only {len(available)} cores: lower --cores")
+    os.sched_setaffinity(0, available[: options.cores])
+    paths = {kind: data_of(options, kind) for kind in options.kinds or IDLE_JOBS}
+    print("| job | processor | idle | share |\n| --- | --- | --- | --- |")
+    shares = []
+    for kind, path in paths.items():
+        os.sync()  # or the job would wait for the disk to write the files of others
+        with tempfile.TemporaryDirectory() as directory:
+            job = WORKLOADS[kind].arguments(path, Path(directory))
+            processor, elapsed, _ = train_alone(options.parley, job, options.cores)
+        idle = options.cores * elapsed - processor
+        shares.append(idle / processor)
+        print(f"| {kind} | {processor:.1f} s | {idle:.1f} s | {shares[-1]:.1%} |", flush=True)
+    print(f"| mean | | | {statistics.mean(shares):.1%} |")
 
 
 def test_loss(options: Options, output: Path) -> float:
@@ -137,6 +159,10 @@ def parse_options() -> Options:
     reported = commands.add_parser("report", help="print the table of the results")
     rival = commands.add_parser("lightgbm", help="run boosted trees on the rack, with Parley and with LightGBM")
     spark = commands.add_parser("spark", help="run logistic or lsi on the rack, with Parley and with Spark MLlib")
+    idle = commands.add_parser("idle", help="run jobs in one process, and print for how long cores are idle")
+    idle.set_defaults(run=measure_idle_time)
+    idle.add_argument("kinds", nargs="*", choices=WORKLOADS, metavar="KIND", help=f"default: {', '.join(IDLE_JOBS)}")
+    idle.add_argument("--cores", type=int, default=2)
     for command, run in (measured, measure), (reported, report), (rival, compare_with_lightgbm):
         command.set_defaults(run=run)
     spark.set_defaults(run=compare_with_spark)
@@ -152,10 +178,11 @@ def parse_options() -> Options:
     spark.add_argument("--terms", type=int, default=100_000, help="lsi: the most terms, for both")
     spark.add_argument("--tolerance", type=float, default=1e-3, help="lsi: that of Spark's ARPACK")
     for command in measured, rival, spark:
+        command.add_argument("--nodes", type=int, default=8)
+        command.add_argument("--share", type=float, default=0.1, help="a node's share of a core")
+    for command in measured, rival, spark, idle:
         add = command.add_argument
         add("--parley", type=program, default="parley", help="the binary")
-        add("--nodes", type=int, default=8)
-        add("--share", type=float, default=0.1, help="a node's share of a core")
         add("--work", type=absolute, default="work", help="the directory for generated data")
         add("--data-path", type=kind_and_path, action="append", default=[], metavar="KIND=PATH", help="existing data")
         add("--scale", type=float, default=1, help="the share of the rows to generate")
