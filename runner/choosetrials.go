@@ -110,9 +110,9 @@ func (c *chooser) trainAndValidate(ctx context.Context,
 	return results, c.until(ctx, c.limit.time, func(ctx context.Context) error { return c.pool.train(ctx, fits, done) })
 }
 
-// earlyTrials returns how many likely trials may start beside some needed ones. In this process a wrong guess takes cores
-// from the others, so only the second trial starts early. It is all but certain, and the two fill each other's serial
-// steps. That delays the first result, which a time limit might then cut off.
+// earlyTrials returns how many likely trials may start beside some needed ones. In this process a wrong guess takes
+// cores from the others, so only the second trial starts early. It is all but certain, and the two fill each other's
+// serial steps. That delays the first result, which a time limit might then cut off.
 func (c *chooser) earlyTrials(needed int) int {
 	if !c.onCluster() && c.limit.steps == 1 && c.limit.time == 0 {
 		return 1

@@ -103,8 +103,8 @@ func (p *trialPool) assumeSmall(ctx context.Context) {
 }
 
 // expect names the fits that later calls of train will probably ask for, the most urgent first. They run on nodes that
-// would be idle otherwise, or beside the needed ones if this process has room. Those of an earlier call that are not among
-// them are stopped.
+// would be idle otherwise, or beside the needed ones if this process has room. Those of an earlier call that are not
+// among them are stopped.
 func (p *trialPool) expect(fits []*tune.FoldRun) {
 	for _, f := range p.expected {
 		if t := p.trials[f]; t != nil && t.isRunning() && !slices.Contains(fits, f) {
