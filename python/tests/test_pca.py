@@ -64,6 +64,12 @@ def test_missing_cells_and_a_large_offset(frame):
     assert fitted.partial_fit(frame.dropna()).components_.shape == (2, 4)
 
 
+def test_variance_along_the_mean_of_a_large_offset(frame):
+    matrix = (frame.to_numpy(float) + 3e4).astype(np.float32)
+    fitted = LSI(2).fit(matrix)
+    assert_allclose(fitted.explained_variance_, (matrix @ fitted.components_.astype(float).T).var(axis=0), rtol=1e-4)
+
+
 def test_standardized_columns_get_their_units_back(frame):
     frame.insert(0, "kind", ["x", "y"] * 100)
     fitted = LSI(5, center=True, model={"standardize": True}).fit(frame)

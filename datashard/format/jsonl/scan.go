@@ -155,7 +155,7 @@ func (s *scanner) literal(word string) bool {
 }
 
 func (s *scanner) number() bool {
-	// Signs, leading zeros and the number of digits are not predictable, so none of them takes a branch.
+	// Signs, leading zeros and the number of decimals are not predictable, so none of them takes a branch.
 	s.i += linalg.OneIf(s.text[s.i] == '-')
 	first := s.i
 	if !s.digits() {
@@ -166,9 +166,9 @@ func (s *scanner) number() bool {
 		return true
 	}
 	if s.text[s.i] == '.' {
-		s.i++
-		if !s.digits() {
-			return false
+		first = s.i + 1
+		if s.i = decimal.SkipDigits(s.text, first); s.i == first {
+			return s.fail("a digit")
 		}
 	}
 	if s.text[s.i]|0x20 != 'e' {
@@ -184,7 +184,11 @@ func (s *scanner) number() bool {
 // digits consumes one or more digits.
 func (s *scanner) digits() bool {
 	begin := s.i
-	s.i = decimal.SkipDigits(s.text, s.i)
+	i := begin
+	for s.text[i]-'0' <= 9 {
+		i++
+	}
+	s.i = i
 	return s.i > begin || s.fail("a digit")
 }
 

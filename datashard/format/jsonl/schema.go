@@ -85,8 +85,9 @@ func (f *Schema) Add(text []byte) {
 		f.line, f.names, f.prefix = f.line[:0], f.names[:0], f.prefix[:0]
 		if s := (scanner{text: text, i: skipBlanks(text, i)}); (valid || utf8.Valid(text[i:end])) && s.line(f) {
 			start := 0
-			for n, seen := range f.line {
-				if k := f.note(f.names[start:seen.end], seen.valueShape, n); seen.Length > 0 {
+			for n := range f.line {
+				seen := &f.line[n]
+				if k := f.note(f.names[start:seen.end], &seen.valueShape, n); seen.Length > 0 {
 					k.Lengths[seen.Length]++
 				} else if k.place == 0 && k.isColumn() {
 					f.placed++
@@ -102,7 +103,7 @@ func (f *Schema) Add(text []byte) {
 // Merge adds the schema of the lines that follow.
 func (f *Schema) Merge(g *Schema) {
 	for i, k := range g.keys {
-		lengths := f.note([]byte(k.Name), k.valueShape, i).Lengths
+		lengths := f.note([]byte(k.Name), &k.valueShape, i).Lengths
 		for length, arrays := range k.Lengths {
 			lengths[length] += arrays
 		}
@@ -132,20 +133,22 @@ func (f *Schema) UnmarshalJSON(text []byte) error {
 
 // note merges the shape s into the field with the given name. It looks at index likely first, since most lines have
 // their keys in the same order. It returns the field, or a scratch one if it is not remembered.
-func (f *Schema) note(name []byte, s valueShape, likely int) *schemaField {
+func (f *Schema) note(name []byte, s *valueShape, likely int) *schemaField {
 	i, known := likely, likely < len(f.keys) && f.keys[likely].Name == string(name)
 	if !known {
 		i, known = f.index[string(name)]
 	}
 	switch {
 	case known:
-		f.keys[i].merge(s)
+		if f.keys[i].valueShape != *s {
+			f.keys[i].merge(*s)
+		}
 		return &f.keys[i]
 	case len(f.keys) < maxKeys:
 		if f.index == nil {
 			f.index = map[string]int{}
 		}
-		k := schemaField{Name: string(name), valueShape: s, Lengths: table.ListLengths{}}
+		k := schemaField{Name: string(name), valueShape: *s, Lengths: table.ListLengths{}}
 		f.index[k.Name], f.keys = len(f.keys), append(f.keys, k)
 		return &f.keys[len(f.keys)-1]
 	case f.beyond == "":
@@ -163,24 +166,28 @@ func (f *Schema) member(s *scanner, start, end int, escaped bool, depth int) boo
 	own, first := f.prefix[before:], s.text[s.i]
 	switch {
 	case len(own) == 0 || len(f.prefix) > maxName || bytes.IndexByte(own, '.') >= 0 && (depth > 1 || first == '{' || first == '['):
-		f.observe(placeholderName(f.prefix), valueShape{Unread: Nameless})
+		f.observe(placeholderName(f.prefix)).Unread = Nameless
 	case first == '{':
-		f.observe(f.prefix, valueShape{Object: true})
+		f.observe(f.prefix).Object = true
 		f.prefix = append(f.prefix, '.')
 		return s.value(depth, f)
 	case first == '[':
 		array, ok := s.shapeOfArray(depth + 1)
-		f.observe(f.prefix, array)
+		*f.observe(f.prefix) = array
 		return ok
 	default:
-		f.observe(f.prefix, valueShape{Scalar: first != 'n' && first != 'N'})
+		f.observe(f.prefix).Scalar = first != 'n' && first != 'N'
 	}
 	return s.value(depth, nil)
 }
 
-func (f *Schema) observe(name []byte, s valueShape) {
+// observe adds a field to the current line, and returns its shape for the caller to set.
+func (f *Schema) observe(name []byte) *valueShape {
 	f.names = append(f.names, name...)
-	f.line = append(f.line, fieldOccurrence{len(f.names), s})
+	f.line = append(f.line, fieldOccurrence{})
+	last := &f.line[len(f.line)-1]
+	last.end = len(f.names)
+	return &last.valueShape
 }
 
 // placeholderName returns the name that messages use for a field that cannot be a column: the first 60 bytes of its key
