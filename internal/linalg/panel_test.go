@@ -136,6 +136,19 @@ func TestAddTransposedProduct(t *testing.T) {
 	}
 }
 
+func TestMultiplyDoubles(t *testing.T) {
+	rng := rand.New(rand.NewPCG(3, 4))
+	for n := range 20 {
+		got, x, y := drawMatrix(rng, n), drawMatrix(rng, n), drawMatrix(rng, n)
+		MultiplyDoubles(got, x, y)
+		for i := range got {
+			if got[i] != x[i]*y[i] {
+				t.Errorf("element %d of %d is %v, want %v", i, n, got[i], x[i]*y[i])
+			}
+		}
+	}
+}
+
 func BenchmarkPanels(b *testing.B) {
 	rng := rand.New(rand.NewPCG(5, 6))
 	const rows, m, n, stride = 256, 240, 16, 268

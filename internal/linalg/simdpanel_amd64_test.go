@@ -11,7 +11,7 @@ func TestNarrow(t *testing.T) {
 	defer func() { useAVX512 = true }()
 	TestPanels(t)
 	TestRowsTwins(t)
-	TestGramRow(t)
+	TestAddTransposedProduct(t)
 	TestMulRows(t)
 	TestBlocks(t)
 }
