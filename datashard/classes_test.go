@@ -66,3 +66,22 @@ func TestLabelsOfAFile(t *testing.T) {
 		})
 	}
 }
+
+// Stored data hashes depend on these formats having that of their rows as libsvm text.
+func TestMatricesHaveTheHashOfTheirText(t *testing.T) {
+	for format, c := range map[string]struct{ rows, labels, text string }{
+		"uci-bow": {"2\n3\n2\n1 3 16777217\n1 1 2\n", "+1\n0.50\n", "+1 1:2 3:16777217\n0.50\n"},
+		"matrix-market": {"%%MatrixMarket matrix coordinate real general\n2 2 2\n2 2 0.100000001\n1 1 3.0\n", "b\na\n",
+			"1 1:3\n0 2:0.1\n"},
+		"idx": {"\x00\x00\x08\x02\x00\x00\x00\x01\x00\x00\x00\x03\x00\xFF\x03", "\x00\x00\x08\x01\x00\x00\x00\x01\x07",
+			"7 2:255 3:3\n"},
+	} {
+		dir := write(t, "rows", c.rows, "labels", c.labels, "text", c.text)
+		path := func(name string) job.Location { return job.Location(filepath.Join(dir, name)) }
+		got, err := scanHash(t, Source{Path: path("rows"), Format: format, Labels: path("labels")})
+		want, textErr := scanHash(t, Source{Path: path("text"), Format: "libsvm"})
+		if err != nil || textErr != nil || got != want {
+			t.Errorf("%s: hash %s, %v, want %s, %v", format, got, err, want, textErr)
+		}
+	}
+}
