@@ -221,8 +221,8 @@ func (r *RowEncoder) Batch() (*batch.CSR, error) {
 	if len(bad) > 0 {
 		return nil, rowError(r.first+bad[0].Row, bad[0].Reason)
 	}
-	for row := 0; row < r.encoded.Rows() && r.schema.events == nil; row++ { // findID counts unknown ids
-		r.unseen.Add(&r.encoded, row)
+	if r.schema.events == nil { // findID counts unknown ids
+		r.unseen.AddRows(&r.encoded, 0, r.encoded.Rows())
 	}
 	r.encoded.FirstRow = int64(r.first)
 	r.first, r.begin, r.text = r.count, 0, r.text[:0]

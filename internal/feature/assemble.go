@@ -22,10 +22,6 @@ type slotMatrix struct {
 	rows, stride int
 	columns      []uint32  // indexed by slot*stride + row
 	values       []float32 // likewise; 1 unless a feature sets them
-	// tileColumns and tileValues have tileRows rows of both arrays, each with its slots side by side, and padded with
-	// noColumn. They are nil before the first transposeTile.
-	tileColumns []uint32
-	tileValues  []float32
 }
 
 func (m *slotMatrix) layOut(features []State) {
@@ -55,23 +51,26 @@ func (m *slotMatrix) slot(s int) (columns []uint32, values []float32) {
 	return m.columns[s*m.stride:][:m.rows], m.values[s*m.stride:][:m.rows]
 }
 
-// transposeTile makes the tile of the rows from first on.
-func (m *slotMatrix) transposeTile(first int) {
-	width, rows := linalg.Padded(m.slots), min(tileRows, m.rows-first)
-	if m.tileColumns == nil {
-		m.tileColumns = slices.Repeat([]uint32{noColumn}, tileRows*width)
-		m.tileValues = make([]float32, tileRows*width)
+// appendTile appends the rows from first on that have only the nonzeros of their slots, and none if they are bad.
+func (m *slotMatrix) appendTile(dst *batch.CSR, first int, bad []bool) {
+	begin, size := len(dst.Columns), len(bad)*m.slots
+	columns := slices.Grow(dst.Columns, size)[:begin+size]
+	values := slices.Grow(dst.Values, size)[:begin+size]
+	from := buffer.View[float32](m.columns[first:])
+	gemm.Transpose(buffer.View[float32](columns[begin:]), m.slots, from, m.stride, m.slots, len(bad))
+	gemm.Transpose(values[begin:], m.slots, m.values[first:], m.stride, m.slots, len(bad))
+	hasGaps := linalg.LargestColumn(columns[begin:]) == noColumn || slices.Contains(bad, true)
+	end := begin
+	for row, isBad := range bad {
+		switch at := begin + row*m.slots; {
+		case !hasGaps:
+			end += m.slots
+		case !isBad:
+			end += linalg.Compact(columns[end:], values[end:], columns[at:at+m.slots], values[at:at+m.slots])
+		}
+		dst.Offsets = append(dst.Offsets, uint32(end))
 	}
-	columns := buffer.View[float32](m.columns[first:])
-	gemm.Transpose(buffer.View[float32](m.tileColumns), width, columns, m.stride, m.slots, rows)
-	gemm.Transpose(m.tileValues, width, m.values[first:], m.stride, m.slots, rows)
-}
-
-// copyTileRow is copyRow for a row of the last tile. There must be room for linalg.Padded(m.slots) nonzeros.
-func (m *slotMatrix) copyTileRow(columns []uint32, values []float32, row int) int {
-	width := linalg.Padded(m.slots)
-	at := row % tileRows * width
-	return linalg.Compact(columns, values, m.tileColumns[at:at+width], m.tileValues[at:at+width])
+	dst.Columns, dst.Values = columns[:end], values[:end]
 }
 
 // copyRow writes the nonzeros of a row in the order of the slots, and returns their number. There must be
@@ -92,14 +91,16 @@ func (a *Applier) assemble(dst *batch.CSR, in *Parser) {
 	if len(dst.Offsets) == 0 {
 		dst.Offsets = append(dst.Offsets, 0)
 	}
-	tiled := hasTileKernels() && in.Batch.Rows >= tileRows/4 && a.slots.slots > 0
+	if a.hasOnlySlots() && hasTileKernels() {
+		for first := 0; first < len(in.Bad); first += tileRows {
+			a.slots.appendTile(dst, first, in.Bad[first:min(first+tileRows, len(in.Bad))])
+		}
+		return
+	}
+	tiled := a.tiles != nil && in.Batch.Rows >= tileRows/4
 	for row, bad := range in.Bad {
-		switch {
-		case !tiled || row%tileRows > 0:
-		case a.tiles != nil:
+		if tiled && row%tileRows == 0 {
 			a.tiles.sort(&a.slots, row)
-		default:
-			a.slots.transposeTile(row)
 		}
 		if !bad {
 			a.appendRow(dst, in, row, tiled)
@@ -111,20 +112,23 @@ func (a *Applier) assemble(dst *batch.CSR, in *Parser) {
 	}
 }
 
+// hasOnlySlots reports whether a row is just the nonzeros of its slots, in their order.
+func (a *Applier) hasOnlySlots() bool {
+	return a.slots.slots > 0 && a.encoder == nil && a.hashes == nil && a.t.layout.averaged == nil &&
+		a.binding.OffsetAt < 0
+}
+
 func (a *Applier) appendRow(dst *batch.CSR, in *Parser, row int, tiled bool) {
 	m, begin := &a.slots, len(dst.Columns)
-	room := linalg.Padded(m.slots)
-	if min(cap(dst.Columns), cap(dst.Values))-begin < room {
-		dst.Columns, dst.Values = slices.Grow(dst.Columns, room), slices.Grow(dst.Values, room)
+	if room := min(cap(dst.Columns), cap(dst.Values)) - begin; room < m.slots {
+		dst.Columns, dst.Values = slices.Grow(dst.Columns, m.slots), slices.Grow(dst.Values, m.slots)
 	}
-	columns, values := dst.Columns[begin:begin+room], dst.Values[begin:begin+room]
+	columns, values := dst.Columns[begin:begin+m.slots], dst.Values[begin:begin+m.slots]
 	n, sorted := 0, false
-	if tiled && a.tiles != nil {
-		n, sorted = a.tiles.copyRow(m, columns[:m.slots], values, row)
+	if tiled {
+		n, sorted = a.tiles.copyRow(m, columns, values, row)
 	}
-	if tiled && a.tiles == nil {
-		n = m.copyTileRow(columns, values, row)
-	} else if !sorted {
+	if !sorted {
 		n = m.copyRow(columns, values, row)
 	}
 	dst.Columns, dst.Values = dst.Columns[:begin+n], dst.Values[:begin+n]

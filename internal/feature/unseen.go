@@ -17,7 +17,7 @@ type UnseenCounter struct {
 	Columns []CountedColumn // shared by the counters of a Transform
 	Counts  []int64         // for each column
 
-	usual linalg.Intervals // for each column; empty for one that is not numeric
+	usual linalg.Intervals // for each column, and empty for one that is not numeric; repeated for several rows
 }
 
 // CountedColumn is a column of the data that an UnseenCounter watches.
@@ -59,10 +59,30 @@ func (t *Transform) watchedColumns() *UnseenCounter {
 			u.Columns = append(u.Columns, c)
 		}
 	}
-	for _, c := range u.Columns {
-		u.usual.Append(c.first, c.low, c.high)
+	const intervals = 512
+	for range 1 + intervals/max(1, len(u.Columns)) {
+		for _, c := range u.Columns {
+			u.usual.Append(c.first, c.low, c.high)
+		}
 	}
 	return u
+}
+
+// AddRows is Add for the rows from first to end-1.
+func (u *UnseenCounter) AddRows(rows *batch.CSR, first, end int) {
+	width := len(u.Columns)
+	for row := first; row < end && width > 0; {
+		// Most rows of a table of numbers have just the watched columns, and all within their intervals.
+		if lo, hi := rows.Offsets[row], rows.Offsets[end]; int(rows.Offsets[row+1]-lo) == width {
+			n := u.usual.Leading(0, rows.Columns[lo:hi], rows.Values[lo:hi]) / width
+			if n > 0 && int(rows.Offsets[row+n]-lo) == n*width {
+				row += n
+				continue
+			}
+		}
+		u.Add(rows, row)
+		row++
+	}
 }
 
 // Add counts the values of a row that the Transform has made.
@@ -75,7 +95,7 @@ func (u *UnseenCounter) Add(rows *batch.CSR, row int) {
 		if u.Columns[i].Numeric {
 			usual := u.usual.Leading(i, columns[at:], values[at:])
 			at += usual
-			if i += usual; i == len(u.Columns) {
+			if i += usual; i >= len(u.Columns) {
 				return
 			}
 		}

@@ -32,7 +32,7 @@ func Largest[T float32 | float64](x []T) (at int) {
 
 // checkRows panics when a row of a matrix of n elements is beyond its end.
 func checkRows(index []uint32, width, n int) {
-	if len(index) > 0 && (int(largestColumn(index))+1)*width > n {
+	if len(index) > 0 && (int(LargestColumn(index))+1)*width > n {
 		panic(badLength)
 	}
 }

@@ -81,3 +81,13 @@ func leadingWithinAVX2(index *uint32, values *float32, columns *uint32, low *flo
 //
 //go:noescape
 func maxIndexAVX2(index *uint32, n int) uint32
+
+// dotRowsAVX2 is DotRows. n is the width rounded down to a multiple of 8, and mask selects the other columns.
+//
+//go:noescape
+func dotRowsAVX2(dst *float64, matrix *float32, weights *float32, mask *int32, rows int, width int, n int)
+
+// shiftAndScaleAVX2 is ShiftAndScale.
+//
+//go:noescape
+func shiftAndScaleAVX2(dst *float32, x *float32, centers *float64, factors *float64, n int)

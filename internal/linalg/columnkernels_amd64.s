@@ -575,3 +575,83 @@ loop:
 	VMOVD        X0, ret+16(FP)
 	VZEROUPPER
 	RET
+
+// func dotRowsAVX2(dst *float64, matrix *float32, weights *float32, mask *int32, rows int, width int, n int)
+// Requires: AVX
+TEXT ·dotRowsAVX2(SB), NOSPLIT, $0-56
+	MOVQ    n+48(FP), CX
+	MOVQ    dst+0(FP), DX
+	MOVQ    matrix+8(FP), BX
+	MOVQ    weights+16(FP), SI
+	MOVQ    rows+32(FP), DI
+	MOVQ    width+40(FP), R8
+	SHLQ    $0x02, R8
+	MOVQ    mask+24(FP), AX
+	VMOVDQU (AX), Y0
+
+row:
+	VXORPD Y1, Y1, Y1
+	VXORPD Y2, Y2, Y2
+	XORQ   AX, AX
+
+loop:
+	VCVTPS2PD    (BX)(AX*4), Y3
+	VCVTPS2PD    (SI)(AX*4), Y4
+	VMULPD       Y4, Y3, Y3
+	VADDPD       Y3, Y1, Y1
+	VCVTPS2PD    16(BX)(AX*4), Y3
+	VCVTPS2PD    16(SI)(AX*4), Y4
+	VMULPD       Y4, Y3, Y3
+	VADDPD       Y3, Y2, Y2
+	ADDQ         $0x08, AX
+	CMPQ         AX, CX
+	JLT          loop
+	CMPQ         CX, width+40(FP)
+	JEQ          sum
+	VMASKMOVPS   (BX)(AX*4), Y0, Y3
+	VMASKMOVPS   (SI)(AX*4), Y0, Y4
+	VCVTPS2PD    X3, Y5
+	VCVTPS2PD    X4, Y6
+	VMULPD       Y6, Y5, Y5
+	VADDPD       Y5, Y1, Y1
+	VEXTRACTF128 $0x01, Y3, X3
+	VEXTRACTF128 $0x01, Y4, X4
+	VCVTPS2PD    X3, Y3
+	VCVTPS2PD    X4, Y4
+	VMULPD       Y4, Y3, Y3
+	VADDPD       Y3, Y2, Y2
+
+sum:
+	VADDPD       Y2, Y1, Y1
+	VEXTRACTF128 $0x01, Y1, X2
+	VADDPD       X2, X1, X1
+	VHADDPD      X1, X1, X1
+	VMOVSD       X1, (DX)
+	ADDQ         $0x08, DX
+	ADDQ         R8, BX
+	DECQ         DI
+	JNZ          row
+	VZEROUPPER
+	RET
+
+// func shiftAndScaleAVX2(dst *float32, x *float32, centers *float64, factors *float64, n int)
+// Requires: AVX
+TEXT ·shiftAndScaleAVX2(SB), NOSPLIT, $0-40
+	MOVQ n+32(FP), CX
+	MOVQ dst+0(FP), DX
+	MOVQ x+8(FP), BX
+	MOVQ centers+16(FP), SI
+	MOVQ factors+24(FP), DI
+	XORQ AX, AX
+
+loop:
+	VCVTPS2PD  (BX)(AX*4), Y0
+	VSUBPD     (SI)(AX*8), Y0, Y0
+	VMULPD     (DI)(AX*8), Y0, Y0
+	VCVTPD2PSY Y0, X0
+	VMOVUPS    X0, (DX)(AX*4)
+	ADDQ       $0x04, AX
+	CMPQ       AX, CX
+	JLT        loop
+	VZEROUPPER
+	RET

@@ -11,7 +11,7 @@ import (
 // NoIndex is the column of an element that a sparse row leaves out.
 const NoIndex = math.MaxUint32
 
-// Padded returns how much room Nonzeros and Compact need for n elements.
+// Padded returns how much room Nonzeros needs for n elements.
 func Padded(n int) int { return (n + 7) &^ 7 }
 
 // Nonzeros writes the positions and the values of a row's elements that are neither 0 nor -0, and returns their number.
@@ -30,7 +30,7 @@ func Nonzeros(index []uint32, values, row []float32) (n int) {
 }
 
 // Compact writes the pairs of columns and x whose column is not NoIndex, and returns their number. It may overwrite
-// len(x) elements.
+// len(x) elements. index and values may be columns and x, or begin before them.
 func Compact(index []uint32, values []float32, columns []uint32, x []float32) int {
 	checkLength(len(columns), len(x))
 	index, values = index[:len(x)], values[:len(x)]
@@ -88,8 +88,8 @@ func (s *Intervals) Leading(first int, index []uint32, values []float32) int {
 	return n
 }
 
-// largestColumn returns the largest of one or more columns.
-func largestColumn(index []uint32) uint32 {
+// LargestColumn returns the largest of one or more columns.
+func LargestColumn(index []uint32) uint32 {
 	if largest, taken := simdMaxIndex(index); taken {
 		return largest
 	}

@@ -17,7 +17,7 @@ func NewRows(offsets, index []uint32, values []float32) Rows {
 		panic(badLength)
 	}
 	if len(index) > 0 {
-		r.columns = int(largestColumn(index)) + 1
+		r.columns = int(LargestColumn(index)) + 1
 	}
 	return r
 }

@@ -154,3 +154,23 @@ func simdMaxIndex(index []uint32) (largest uint32, taken bool) {
 	}
 	return maxIndexAVX2(&index[0], len(index)), true
 }
+
+// leadingLanes has a mask of the first n of 8 lanes at position 8-n.
+var leadingLanes = [16]int32{-1, -1, -1, -1, -1, -1, -1, -1}
+
+func simdDotRows(dst []float64, matrix, weights []float32) int {
+	k := whole(len(weights))
+	if k == 0 || len(dst) == 0 {
+		return 0
+	}
+	dotRowsAVX2(&dst[0], &matrix[0], &weights[0], &leadingLanes[8-len(weights)%8], len(dst), len(weights), k)
+	return len(dst)
+}
+
+func simdShiftAndScale(dst, x []float32, centers, factors []float64) int {
+	k := whole(len(x))
+	if k > 0 {
+		shiftAndScaleAVX2(&dst[0], &x[0], &centers[0], &factors[0], k)
+	}
+	return k
+}

@@ -31,3 +31,7 @@ func simdMarkZeros([]uint32, []float32, uint32, float32) (int, uint32) { return 
 func simdLeadingWithin(_ []uint32, _ []float32, _ []uint32, _, _ []float32) int { return 0 }
 
 func simdMaxIndex([]uint32) (uint32, bool) { return 0, false }
+
+func simdDotRows(_ []float64, _, _ []float32) int { return 0 }
+
+func simdShiftAndScale(_, _ []float32, _, _ []float64) int { return 0 }

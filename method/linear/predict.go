@@ -64,26 +64,42 @@ func (m *Model) Predict(dst []float32, rows *batch.CSR, weights []float32) []flo
 	var block [64]float64
 	for first := 0; first < rows.Rows(); first += len(block) {
 		margins := block[:min(len(block), rows.Rows()-first)]
-		for i := range margins {
-			margins[i], _ = marginOf(rows, first+i, weights)
-		}
+		setMargins(margins, rows, first, weights)
 		dst = m.loss.Link.AppendInverses(dst, margins)
 	}
 	return dst
 }
 
-// marginOf returns the margin of row i, including the logarithm of its exposure, and the number of its nonzeros in
-// columns that the model does not know.
+// marginOf is setMargins for row i.
 func marginOf(rows *batch.CSR, i int, weights []float32) (margin float64, unknown int) {
+	var one [1]float64
+	unknown = setMargins(one[:], rows, i, weights)
+	return one[0], unknown
+}
+
+// setMargins sets dst to the margins of the rows from first on, including the logarithms of their exposures. It returns
+// the number of their nonzeros in columns that the model does not know.
+func setMargins(dst []float64, rows *batch.CSR, first int, weights []float32) (unknown int) {
 	d := len(weights) - 1
-	// Known returns the row's nonzeros in the first d columns. An exposure is the time or size over which a row's count
-	// was observed. With a log link, adding its logarithm makes the prediction proportional to it.
-	index, values, unknown := rows.Known(i, d)
-	if len(index) == d { // a row with all columns needs no indices, and gets the same bits without them
-		margin = linalg.DotSingles(values, weights[:d])
-	} else {
-		margin = linalg.GatherDot(index, values, weights)
+	for i := 0; i < len(dst); {
+		if n, matrix := rows.FullRows(first+i, first+len(dst), d); n > 0 {
+			linalg.DotRows(dst[i:i+n], matrix, weights[:d])
+			i += n
+			continue
+		}
+		// Known returns the row's nonzeros in the first d columns.
+		index, values, beyond := rows.Known(first+i, d)
+		dst[i] = linalg.GatherDot(index, values, weights)
+		unknown += beyond
+		i++
 	}
-	margin += float64(weights[d])
-	return linalg.WithExposure(margin, rows.Exposure, i), unknown
+	// An exposure is the time or size over which a row's count was observed. With a log link, adding its logarithm
+	// makes the prediction proportional to it.
+	for i := range dst {
+		dst[i] += float64(weights[d])
+		if rows.Exposure != nil {
+			dst[i] = linalg.WithExposure(dst[i], rows.Exposure, first+i)
+		}
+	}
+	return unknown
 }

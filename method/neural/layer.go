@@ -2,6 +2,7 @@ package neural
 
 import (
 	"math"
+	"slices"
 
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
@@ -179,8 +180,16 @@ func BiasGradient(db, dz []float32) {
 }
 
 func addBias(z, bias []float32) {
-	for ; len(z) > 0; z = z[len(bias):] {
-		linalg.AddTo(z[:len(bias)], bias)
+	// The bias is repeated for several rows, since a call for each would take longer than its additions.
+	var room [512]float32
+	if times := min(len(room), len(z)) / len(bias); times > 1 {
+		for i := range times {
+			copy(room[i*len(bias):], bias)
+		}
+		bias = room[:times*len(bias)]
+	}
+	for rows := range slices.Chunk(z, len(bias)) {
+		linalg.AddTo(rows, bias[:len(rows)])
 	}
 }
 

@@ -29,16 +29,32 @@ func (m *Model) outputs(rows *batch.CSR, keep func(i int) bool, parameters []flo
 	in := &pass.in.rows
 	in.columns = (len(parameters) - m.settings.Layers.Tail()) / m.settings.Width()
 	for some := range slices.Chunk(pass.kept, predictBatchRows) {
-		in.offsets, in.index, in.values = append(in.offsets[:0], 0), in.index[:0], in.values[:0]
-		for _, i := range some {
-			index, values, beyond := rows.Known(i, in.columns)
-			unknown += int64(beyond)
-			in.index, in.values = append(in.index, index...), append(in.values, values...)
-			in.offsets = append(in.offsets, uint32(len(in.index)))
-		}
+		unknown += in.setRows(rows, some)
 		m.forward(pass, rows.Names, parameters)
 		each(some, pass.z)
 	}
+	return unknown
+}
+
+// setRows sets the matrix to some ascending rows without their unknown columns, and returns how many nonzeros these have.
+func (s *csrMatrix) setRows(rows *batch.CSR, some []int) (unknown int64) {
+	s.offsets, s.index, s.values = append(s.offsets[:0], 0), s.index[:0], s.values[:0]
+	var lo, hi uint32 // consecutive nonzeros are copied at once
+	flush := func() {
+		s.index = append(s.index, rows.Columns[lo:hi]...)
+		s.values = append(s.values, rows.Values[lo:hi]...)
+	}
+	for _, i := range some {
+		if rows.Offsets[i] != hi {
+			flush()
+			lo = rows.Offsets[i]
+		}
+		known, _, beyond := rows.Known(i, s.columns)
+		unknown += int64(beyond)
+		hi = rows.Offsets[i] + uint32(len(known))
+		s.offsets = append(s.offsets, uint32(len(s.index))+hi-lo)
+	}
+	flush()
 	return unknown
 }
 

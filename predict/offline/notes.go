@@ -57,18 +57,19 @@ func NotesOf(m *artifact.Model, t *feature.Transform, b *Batch) Notes {
 	rows := &b.Features
 	unseen := t.NewUnseen()
 	hasColumns := !kind.Of(m.Kind).RunsCode // the rows of a user's model are words, as in usermodel.Encoding
-	for row := range rows.Rows() {
-		if b.BadRow(row) != nil {
-			continue
+	for first, next := 0, 0; first < rows.Rows(); next++ { // over the runs of rows between bad ones
+		end := rows.Rows()
+		if next < len(b.Bad) {
+			end = min(end, int(b.Bad[next].Row-rows.FirstRow))
 		}
-		unseen.Add(rows, row)
-		if !hasColumns {
-			continue
+		unseen.AddRows(rows, first, end)
+		for row := first; row < end && hasColumns; row++ {
+			known, _, unknown := rows.Known(row, int(m.Columns))
+			if n.Unknown += int64(unknown); len(known) == 0 {
+				n.Empty++
+			}
 		}
-		known, _, unknown := rows.Known(row, int(m.Columns))
-		if n.Unknown += int64(unknown); len(known) == 0 {
-			n.Empty++
-		}
+		first = max(first, end+1)
 	}
 	n.Unseen = unseen.Counts
 	return n

@@ -288,8 +288,8 @@ func (s *scorer) score(ctx context.Context, dst *predict.Scores, b *offline.Batc
 	}
 	noteNotFinite(notes, b, dst)
 	limit := offline.HugeFactor * s.model.Stored.LargestLabel
-	for row, x := range dst.Numbers {
-		if 0 < limit && limit < float64(x) && b.BadRow(row) == nil {
+	for row := 0; limit > 0 && row < len(dst.Numbers); row++ {
+		if limit < float64(dst.Numbers[row]) && b.BadRow(row) == nil {
 			notes.Huge++
 		}
 	}

@@ -10,13 +10,15 @@ import (
 // processor's own prefetching starts anew on each page.
 const streamAhead = 2048
 
-// compaction writes the kernels of linalg's compact.go.
+// compaction writes the kernels of linalg's compact.go and fullrows.go.
 func compaction(c *build.Context) {
 	nonzeros(c)
 	compact(c)
 	markZeros(c)
 	leadingWithin(c)
 	maxIndex(c)
+	dotRows(c)
+	shiftAndScale(c)
 }
 
 // present returns a mask of those of the current 8 elements that are below n, which is below 2³¹.
@@ -130,4 +132,47 @@ func maxIndex(c *build.Context) {
 	k.SUBQ(operand.U8(8), k.count)
 	largest := k.loadIntegers(operand.Mem{Base: index, Index: k.count, Scale: 4})
 	k.loop(8, func() { k.VPMAXUD(k.at(index, 4), largest, largest) }, func() { k.returnLargest(largest) })
+}
+
+func dotRows(c *build.Context) {
+	k := begin(c, "dotRowsAVX2", "func(dst *float64, matrix, weights *float32, mask *int32, rows, width, n int)",
+		"dotRowsAVX2 is DotRows. n is the width rounded down to a multiple of 8, and mask selects the other columns.")
+	dst, row, weights, rows := k.pointer("dst"), k.pointer("matrix"), k.pointer("weights"), k.pointer("rows")
+	stride, mask := k.strides("width", 4), k.loadIntegers(operand.Mem{Base: k.pointer("mask")})
+	k.Label("row")
+	sums := k.cleared(k.VXORPD, 2, k.YMM)
+	add := func(half int, x, w operand.Op) {
+		k.VADDPD(k.op(k.VMULPD, k.ymm(k.VCVTPS2PD, x), k.ymm(k.VCVTPS2PD, w)), sums[half], sums[half])
+	}
+	k.scan("loop", 8, func() {
+		for half := range sums {
+			add(half, k.at(row, 4).Offset(16*half), k.at(weights, 4).Offset(16*half))
+		}
+	})
+	k.jumpIf(k.JEQ, k.count, addressOf(k.Param("width")), "sum")
+	x, w := k.YMM(), k.YMM() // no lane is ever -0, so adding +0 keeps its bits
+	k.VMASKMOVPS(k.at(row, 4), mask, x)
+	k.VMASKMOVPS(k.at(weights, 4), mask, w)
+	for half := range sums {
+		add(half, k.half(x, half), k.half(w, half))
+	}
+	k.Label("sum")
+	k.VADDPD(sums[1], sums[0], sums[0])
+	sum := k.xmm(k.VADDPD, k.half(sums[0], 1), sums[0].AsX())
+	k.VHADDPD(sum, sum, sum)
+	k.VMOVSD(sum, operand.Mem{Base: dst})
+	k.ADDQ(operand.U8(8), dst)
+	k.ADDQ(stride, row)
+	k.countDown(rows, "row")
+	k.finish()
+}
+
+func shiftAndScale(c *build.Context) {
+	k := begin(c, "shiftAndScaleAVX2", "func(dst, x *float32, centers, factors *float64, n int)",
+		"shiftAndScaleAVX2 is ShiftAndScale.")
+	dst, x, centers, factors := k.pointer("dst"), k.pointer("x"), k.pointer("centers"), k.pointer("factors")
+	k.loop(4, func() {
+		shifted := k.op(k.VSUBPD, k.ymm(k.VCVTPS2PD, k.at(x, 4)), k.at(centers, 8))
+		k.VMOVUPS(k.xmm(k.VCVTPD2PSY, k.op(k.VMULPD, shifted, k.at(factors, 8))), k.at(dst, 4))
+	}, nil)
 }

@@ -127,7 +127,7 @@ func (k *rowKernel) gather(array reg.Register, size int, columns operand.Mem) re
 }
 
 // half returns the lower (0) or the upper (1) 4 lanes.
-func (k *rowKernel) half(y reg.VecVirtual, i int) reg.Register {
+func (k *kernel) half(y reg.VecVirtual, i int) reg.Register {
 	if i == 0 {
 		return y.AsX()
 	}

@@ -175,16 +175,19 @@ func (r *RowScaler) center(out, rows *batch.CSR) {
 	values := slices.Grow(out.Values[:0], room)
 	var scaled []float32 // the scaled values of one row
 	var full *fullRow    // for the rows that have all columns
-	for i := range rows.Rows() {
+	for i := 0; i < rows.Rows(); i++ {
 		own := rows.Columns[rows.Offsets[i]:rows.Offsets[i+1]]
 		raw := rows.Values[rows.Offsets[i]:rows.Offsets[i+1]]
-		if n := len(own); r.isFull(own) {
-			if full == nil || len(full.centers) != n {
-				full = r.newFullRow(n)
+		if n, matrix := r.fullRows(rows, i); n > 0 {
+			if full == nil || len(full.centers) != len(own) {
+				full = r.newFullRow(len(own))
 			}
-			columns = append(columns, own...)
-			values = full.appendScaled(values, raw)
-			offsets = append(offsets, uint32(len(columns)))
+			columns = append(columns, rows.Columns[rows.Offsets[i]:][:len(matrix)]...)
+			for row := range slices.Chunk(matrix, len(own)) {
+				values = full.appendScaled(values, row)
+				offsets = append(offsets, uint32(len(values)))
+			}
+			i += n - 1
 			continue
 		}
 		scaled = slices.Grow(scaled[:0], len(own))[:len(own)]
@@ -206,11 +209,14 @@ func (r *RowScaler) center(out, rows *batch.CSR) {
 	out.Offsets, out.Columns, out.Values = offsets, columns, values
 }
 
-// isFull reports whether a row has each column from 0 to its last one once, and these include all centered columns and
-// have their scales in the table.
-func (r *RowScaler) isFull(columns []uint32) bool {
-	n := uint32(len(columns))
-	return n > r.centered[len(r.centered)-1].Column && n <= r.tabled && columns[n-1] == n-1 && linalg.Ascending(columns)
+// fullRows returns the batch.CSR.FullRows from row i on, if these have all centered columns, and their scales are in
+// the table.
+func (r *RowScaler) fullRows(rows *batch.CSR, i int) (n int, matrix []float32) {
+	width := rows.Offsets[i+1] - rows.Offsets[i]
+	if width <= r.centered[len(r.centered)-1].Column || width > r.tabled {
+		return 0, nil
+	}
+	return rows.FullRows(i, rows.Rows(), int(width))
 }
 
 // fullRow standardizes the rows of a dense matrix, without looking up each column.
@@ -230,11 +236,6 @@ func (r *RowScaler) newFullRow(columns int) *fullRow {
 // appendScaled appends the standardized values of a row.
 func (f *fullRow) appendScaled(dst, row []float32) []float32 {
 	dst = slices.Grow(dst, len(row))
-	scaled := dst[len(dst):][:len(row)]
-	centers := f.centers[:len(row)]
-	inverses := f.inverses[:len(row)]
-	for j, x := range row {
-		scaled[j] = float32((float64(x) - centers[j]) * inverses[j])
-	}
+	linalg.ShiftAndScale(dst[len(dst):][:len(row)], row, f.centers, f.inverses)
 	return dst[:len(dst)+len(row)]
 }

@@ -115,6 +115,21 @@ func (c *CSR) Known(i, d int) (columns []uint32, values []float32, unknown int) 
 	return c.Columns[lo:hi], c.Values[lo:hi], unknown
 }
 
+// FullRows returns how many of the rows from first to end-1 have just the columns from 0 to d-1, up to the first that
+// does not, and their values. These are a dense matrix, which kernels take without its Columns.
+func (c *CSR) FullRows(first, end, d int) (n int, matrix []float32) {
+	start := int(c.Offsets[first])
+	at := start
+	for _, next := range c.Offsets[first+1 : end+1] {
+		if int(next) != at+d || d == 0 || int(c.Columns[next-1]) != d-1 {
+			break
+		}
+		at += d
+		n++
+	}
+	return n, c.Values[start:at]
+}
+
 // Add appends all rows of rows to c, but leaves out the nonzeros of those for which keep is false. The first call sets
 // c.FirstRow.
 func (c *CSR) Add(rows *CSR, keep func(i int) bool) {
