@@ -18,7 +18,7 @@ var errNeedsLoader = errors.New("the rows are not valid rows of the model")
 const blockValues = 20 << 10
 
 // blockRows returns the rows in a block of so many columns. Much fewer would not repay the work for each column.
-func blockRows(columns int) int { return min(max(128, blockValues/max(1, columns)&^31), 4096) }
+func blockRows(columns int) int { return min(max(256, blockValues/max(1, columns)&^31), 4096) }
 
 // A Visitor gets the features of the next rows, which are valid until it returns.
 type Visitor func(features *batch.CSR) error

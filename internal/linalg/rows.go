@@ -16,8 +16,8 @@ func NewRows(offsets, index []uint32, values []float32) Rows {
 	if len(offsets) == 0 || !slices.IsSorted(offsets) || int(offsets[len(offsets)-1]) > len(index) || len(index) != len(values) {
 		panic(badLength)
 	}
-	if len(index) > 0 {
-		r.columns = int(LargestColumn(index)) + 1
+	if used := index[offsets[0]:offsets[len(offsets)-1]]; len(used) > 0 {
+		r.columns = int(LargestColumn(used)) + 1
 	}
 	return r
 }

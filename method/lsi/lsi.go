@@ -19,6 +19,7 @@ import (
 	"sync"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
@@ -165,9 +166,12 @@ func (m *Model) Dim() int { return m.topics }
 func (m *Model) Transform(dst []float64, rows *batch.CSR, weights []float32) []float64 {
 	p := m.newProjector(rows, weights)
 	dst = slices.Grow(dst, rows.Rows()*m.topics)
-	for i := range rows.Rows() {
-		y, _ := p.project(rows, i)
-		dst = append(dst, y[:m.topics]...)
+	for first := 0; first < rows.Rows(); {
+		projected := p.projectSome(rows, first)
+		for y := range slices.Chunk(projected, len(p.y)) {
+			dst = append(dst, y[:m.topics]...)
+		}
+		first += len(projected) / len(p.y)
 	}
 	return dst
 }
@@ -180,6 +184,8 @@ type projector struct {
 	center *centering
 	// y has the last result.
 	y []float64
+	// block has the last result of projectSome.
+	block []float64
 }
 
 // newProjector returns the projector for some rows. If they have far more values than the model has weights, it pads
@@ -201,6 +207,33 @@ func (m *Model) newProjector(rows *batch.CSR, weights []float32) *projector {
 	return p
 }
 
+// projectSome is project for one or more rows from first on. Full rows are taken together, so that the sums of one need
+// not wait for those of the one before.
+func (p *projector) projectSome(rows *batch.CSR, first int) []float64 {
+	const together, vectorWidth = 32, 4
+	width := len(p.y)
+	n, _ := rows.FullRows(first, min(first+together, rows.Rows()), len(p.weights)/width)
+	if n == 0 || width%vectorWidth != 0 {
+		y, _ := p.project(rows, first)
+		return y
+	}
+	p.block = buffer.Zeros(p.block, n*width)
+	linalg.NewRows(rows.Offsets[first:first+n+1], rows.Columns, rows.Values).AddProduct(p.block, 0, n, p.weights, width)
+	for y := range slices.Chunk(p.block, width) {
+		p.subtractCenter(y)
+	}
+	return p.block
+}
+
+// subtractCenter turns the projection of a row into that of the centered row, if the model is centered.
+func (p *projector) subtractCenter(y []float64) {
+	if p.center != nil {
+		for j, x := range p.center.sums {
+			y[j] -= x
+		}
+	}
+}
+
 // project returns Vᵀ·x for row i, which is valid until the next call. In a centered model it returns Vᵀ·(x - μ),
 // followed by μᵀ(x - μ). unknown is the number of the row's nonzeros in unknown columns.
 func (p *projector) project(rows *batch.CSR, i int) (y []float64, unknown int) {
@@ -213,10 +246,6 @@ func (p *projector) project(rows *batch.CSR, i int) (y []float64, unknown int) {
 	}
 	// This adds each value times its column's row of the weights. In a centered model, y[K] thus becomes μᵀ·x.
 	linalg.AddRows(y, index, values, p.weights)
-	if p.center != nil {
-		for j, x := range p.center.sums {
-			y[j] -= x
-		}
-	}
+	p.subtractCenter(y)
 	return y, unknown
 }
