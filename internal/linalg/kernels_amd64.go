@@ -232,15 +232,15 @@ func addRows16AVX512(sums *float64, matrix *float32, offsets *uint32, index *uin
 //go:noescape
 func scatterRows16AVX512(sum *float64, row *float64, index *uint32, values *float32, stride int, n int)
 
-// gramRowAVX2 is AddGramRow for 16 columns and n nonzeros. It prefetches the n rows of the matrix that next names.
+// addTransposedAVX2 is Rows.AddTransposedProduct for 16 columns of a matrix and n rows.
 //
 //go:noescape
-func gramRowAVX2(sum *float64, row *float64, matrix *float32, next *uint32, index *uint32, values *float32, stride int, n int)
+func addTransposedAVX2(sums *float64, matrix *float32, offsets *uint32, index *uint32, values *float32, stride int, n int)
 
-// gramRowAVX512 is AddGramRow for 16 columns and n nonzeros. It prefetches the n rows of the matrix that next names.
+// addTransposedAVX512 is Rows.AddTransposedProduct for 16 columns of a matrix and n rows.
 //
 //go:noescape
-func gramRowAVX512(sum *float64, row *float64, matrix *float32, next *uint32, index *uint32, values *float32, stride int, n int)
+func addTransposedAVX512(sums *float64, matrix *float32, offsets *uint32, index *uint32, values *float32, stride int, n int)
 
 // prefetchRowsAVX2 is PrefetchRows for n rows.
 //
@@ -306,6 +306,11 @@ func factorDerivativesAVX2(gradient *float64, diagonal *float64, factors *float3
 //
 //go:noescape
 func addScaledAVX2(dst *float64, x *float64, scale float64, n int)
+
+// multiplyDoublesAVX2 is MultiplyDoubles.
+//
+//go:noescape
+func multiplyDoublesAVX2(dst *float64, x *float64, y *float64, n int)
 
 // roundAVX2 is Round.
 //
