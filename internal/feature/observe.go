@@ -1,6 +1,9 @@
 package feature
 
 import (
+	"bytes"
+
+	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
 )
@@ -60,6 +63,11 @@ type InputValues struct {
 
 // Category returns the value of a row, in the spelling of the model.
 func (v *InputValues) Category(row int) []byte { return v.text[v.ends[row]:v.ends[row+1]] }
+
+// HasMissing reports whether a row lacks its value.
+func (v *InputValues) HasMissing() bool {
+	return bytes.IndexByte(buffer.View[byte](v.States), byte(MissingValue)) >= 0
+}
 
 // Reset removes the rows, and keeps their memory.
 func (v *InputValues) Reset() {
@@ -122,9 +130,7 @@ func (a *Applier) Observe(all []InputValues) {
 		before := len(v.States)
 		switch v.Type {
 		case "number":
-			n := a.in.Numbers(v.column)
-			v.appendStates(n.States)
-			v.Numbers = append(v.Numbers, n.Values...)
+			a.observeNumbers(v)
 		case "time":
 			t := a.in.Times(v.column)
 			v.appendStates(t.States)
@@ -148,6 +154,20 @@ func (a *Applier) Observe(all []InputValues) {
 			}
 		}
 	}
+}
+
+func (a *Applier) observeNumbers(v *InputValues) {
+	if dense := a.in.numbers[v.column].dense.Values; dense != nil {
+		v.States = append(v.States, make([]ValueState, len(dense))...) // which are KnownValue
+		v.Numbers = append(v.Numbers, dense...)
+		for i := len(v.Numbers) - len(dense); i < len(v.Numbers); i++ {
+			v.Numbers[i] += 0 // -0 is written as 0
+		}
+		return
+	}
+	n := a.in.Numbers(v.column)
+	v.appendStates(n.States)
+	v.Numbers = append(v.Numbers, n.Values...)
 }
 
 func (v *InputValues) appendStates(states []CellState) {

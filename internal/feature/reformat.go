@@ -99,7 +99,7 @@ func (in *Parser) lacks(column, row int) bool {
 	case c.IsMissing(row):
 		return true
 	case in.ParsedAsNumbers(column):
-		return in.Numbers(column).States[row] == CellAbsent
+		return in.numbers[column].dense.Values == nil && in.Numbers(column).States[row] == CellAbsent
 	case in.times[column].fresh:
 		return in.times[column].States[row] == CellAbsent
 	default:

@@ -22,6 +22,11 @@ func splitSquaresAVX2(high *float64, low *float64, x *float64, n int)
 //go:noescape
 func standardizeAVX2(dst *float32, x *float64, center float64, scale float64, n int)
 
+// countAboveAVX2 is CountAbove, in eight lanes.
+//
+//go:noescape
+func countAboveAVX2(lanes *[8]int64, x *float64, edge float64, n int)
+
 // leadingBetweenAVX2 is LeadingBetween, rounded down to a multiple of 8.
 //
 //go:noescape

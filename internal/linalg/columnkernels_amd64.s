@@ -113,6 +113,30 @@ loop:
 	VZEROUPPER
 	RET
 
+// func countAboveAVX2(lanes *[8]int64, x *float64, edge float64, n int)
+// Requires: AVX, AVX2
+TEXT ·countAboveAVX2(SB), NOSPLIT, $0-32
+	MOVQ         n+24(FP), CX
+	MOVQ         x+8(FP), DX
+	VBROADCASTSD edge+16(FP), Y0
+	VXORPS       Y1, Y1, Y1
+	VXORPS       Y2, Y2, Y2
+	XORQ         AX, AX
+
+loop:
+	VCMPPD  $0x11, (DX)(AX*8), Y0, Y3
+	VPSUBQ  Y3, Y1, Y1
+	VCMPPD  $0x11, 32(DX)(AX*8), Y0, Y3
+	VPSUBQ  Y3, Y2, Y2
+	ADDQ    $0x08, AX
+	CMPQ    AX, CX
+	JLT     loop
+	MOVQ    lanes+0(FP), AX
+	VMOVUPD Y1, (AX)
+	VMOVUPD Y2, 32(AX)
+	VZEROUPPER
+	RET
+
 // func leadingBetweenAVX2(x *float64, low float64, high float64, n int) int
 // Requires: AVX, AVX2
 TEXT ·leadingBetweenAVX2(SB), NOSPLIT, $0-40

@@ -13,6 +13,15 @@ func Bounds(x []float64) (least, most float64) {
 	return least + 0, most + 0
 }
 
+// CountAbove returns how many numbers exceed an edge.
+func CountAbove(x []float64, edge float64) int64 {
+	done, count := simdCountAbove(x, edge)
+	for _, value := range x[done:] {
+		count += int64(OneIf(value > edge))
+	}
+	return count
+}
+
 // LeadingBetween returns how many numbers at the start of x lie strictly between low and high.
 func LeadingBetween(x []float64, low, high float64) int {
 	n := simdLeadingBetween(x, low, high)

@@ -74,6 +74,14 @@ func simdDotColumns(lanes *[ColumnGroup][4]float64, factors []float64, columns [
 	return k
 }
 
+func simdCountAbove(x []float64, edge float64) (k int, count int64) {
+	var lanes [8]int64
+	if k = whole(len(x)); k > 0 {
+		countAboveAVX2(&lanes, &x[0], edge, k)
+	}
+	return k, Sum(lanes[:])
+}
+
 func simdLeadingBetween(x []float64, low, high float64) int {
 	if k := whole(len(x)); k > 0 {
 		return leadingBetweenAVX2(&x[0], low, high, k)

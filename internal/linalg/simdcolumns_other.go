@@ -14,6 +14,8 @@ func simdAddColumns([]float64, [][]float32, []float32) int { return 0 }
 
 func simdDotColumns(*[ColumnGroup][4]float64, []float64, [][]float32, bool) int { return 0 }
 
+func simdCountAbove([]float64, float64) (int, int64) { return 0, 0 }
+
 func simdLeadingBetween(x []float64, low, high float64) int { return 0 }
 
 func simdLeadingWithMoreDecimals(x []float64, power float64) int { return 0 }

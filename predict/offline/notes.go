@@ -56,7 +56,7 @@ func NotesOf(m *artifact.Model, t *feature.Transform, b *Batch) Notes {
 	n.Lacking, n.Unreadable = b.Lacking, b.Unreadable
 	rows := &b.Features
 	unseen := t.NewUnseen()
-	hasColumns := !kind.Of(m.Kind).RunsCode // the rows of a user's model are words, as in usermodel.Encoding
+	hasColumns := !kind.Of(m.Kind).RunsCode                // the rows of a user's model are words, as in usermodel.Encoding
 	for first, next := 0, 0; first < rows.Rows(); next++ { // over the runs of rows between bad ones
 		end := rows.Rows()
 		if next < len(b.Bad) {

@@ -14,6 +14,7 @@ func denseColumns(c *build.Context) {
 	cutHighParts(c)
 	splitSquares(c)
 	standardizeColumn(c)
+	countAbove(c)
 	leadingBetween(c)
 	leadingWithMoreDecimals(c)
 	withScalar(c, "subtractScalarAVX2", "subtracts y from each x", c.VSUBPD)
@@ -75,6 +76,18 @@ func standardizeColumn(c *build.Context) {
 		k.VADDPS(zero, rounded, rounded)
 		k.VMOVUPS(rounded, k.at(dst, 4))
 	}, nil)
+}
+
+func countAbove(c *build.Context) {
+	k := begin(c, "countAboveAVX2", "func(lanes *[8]int64, x *float64, edge float64, n int)",
+		"countAboveAVX2 is CountAbove, in eight lanes.")
+	const less = 0x11 // false for NaN
+	x, edge, counts := k.pointer("x"), k.scalar("edge", false), k.zeros(2, k.YMM)
+	k.loop(8, func() {
+		for i, count := range counts {
+			k.VPSUBQ(k.ymm(k.VCMPPD, operand.U8(less), k.at(x, 8).Offset(32*i), edge), count, count)
+		}
+	}, func() { k.storeAll(k.VMOVUPD, k.pointer("lanes"), counts...) })
 }
 
 // countLeading ends a kernel that tests the numbers of x, eight at a time. The kernel returns the start of the first

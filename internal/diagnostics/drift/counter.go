@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"parley/internal/feature"
+	"parley/internal/linalg"
+	"parley/internal/linalg/gemm"
 	"parley/internal/rows/batch"
 )
 
@@ -68,20 +70,63 @@ func (c *Counter) prepare(dst *Counts) {
 // Add counts the rows of a batch for which skip is false. inputs is empty for sparse rows.
 func (c *Counter) Add(dst *Counts, rows *batch.CSR, inputs []feature.InputValues, skip []bool) {
 	c.prepare(dst)
-	for row, skipped := range skip {
-		if skipped {
+	skipsAny := slices.Contains(skip, true)
+	for row := 0; row < len(skip); row++ {
+		if skip[row] {
 			continue
 		}
-		dst.Rows++
-		if len(c.features)+len(c.far) > 0 {
+		n := 0
+		if !skipsAny && len(c.far) == 0 {
+			n = c.addFullRows(dst, rows, row)
+		}
+		if n == 0 && len(c.features)+len(c.far) > 0 {
 			c.addSparse(dst, rows, row)
 		}
+		n = max(n, 1)
+		dst.Rows += int64(n)
+		row += n - 1
 	}
 	for i := range inputs {
 		if at, ok := c.byName[inputs[i].Name]; ok && c.baseline.Columns[at].Type == inputs[i].Type {
 			c.addColumn(&dst.Columns[at], at, &inputs[i], skip, rows)
 		}
 	}
+}
+
+// addFullRows is addSparse for the full rows from first on, column by column. It returns their number, or 0 if they are
+// too few for that.
+func (c *Counter) addFullRows(dst *Counts, rows *batch.CSR, first int) int {
+	const fewest, most, columnsAtOnce = 32, 512, 8
+	width := int(rows.Offsets[first+1] - rows.Offsets[first])
+	if len(c.features) == 0 {
+		return 0
+	}
+	n, matrix := rows.FullRows(first, min(first+most, rows.Rows()), width)
+	if n < fewest {
+		return 0
+	}
+	singles, numbers := make([]float32, columnsAtOnce*n), make([]float64, n)
+	for j, at := range c.features[:min(width, len(c.features))] {
+		if j%columnsAtOnce == 0 {
+			gemm.Transpose(singles, n, matrix[j:], width, n, min(columnsAtOnce, width-j))
+		}
+		if at >= 0 {
+			numbers = linalg.AppendDoubles(numbers[:0], singles[j%columnsAtOnce*n:][:n])
+			c.baseline.Columns[at].addToBins(dst.Columns[at].Bins, numbers)
+		}
+	}
+	return n
+}
+
+// addToBins counts each number in its bin.
+func (c *Column) addToBins(bins []int64, numbers []float64) {
+	left := int64(len(numbers))
+	for bin, edge := range c.Edges {
+		above := linalg.CountAbove(numbers, edge)
+		bins[bin] += left - above
+		left = above
+	}
+	bins[len(c.Edges)] += left
 }
 
 func (c *Counter) addSparse(dst *Counts, rows *batch.CSR, row int) {
@@ -101,6 +146,10 @@ func (c *Counter) addSparse(dst *Counts, rows *batch.CSR, row int) {
 func (c *Counter) addColumn(dst *ColumnCounts, at int, in *feature.InputValues, skip []bool, rows *batch.CSR) {
 	column, categorical := &c.baseline.Columns[at], in.Type == "category"
 	dst.Unlisted = categorical && !in.Dictionary && !column.Complete
+	if !categorical && !c.ByCount && len(in.Seconds) == 0 && !slices.Contains(skip, true) && !in.HasMissing() {
+		column.addToBins(dst.Bins, in.Numbers[:len(in.States)])
+		return
+	}
 	for row, state := range in.States {
 		n := int64(1)
 		if c.ByCount {
