@@ -23,11 +23,16 @@ from parley._command import binary
 READERS: dict[str, Callable[[str], Any]] = {"csv": pl.read_csv, "parquet": pl.read_parquet, "jsonl": pl.read_ndjson}
 
 
+def empty_cache() -> None:
+    """Remove the parsed rows that earlier runs have left."""
+    shutil.rmtree(Path(os.environ["XDG_CACHE_HOME"], "parley"), ignore_errors=True)
+
+
 def command(line: str) -> Callable[[], object]:
     """Return a function that runs the binary, with an empty cache."""
 
     def run() -> None:
-        shutil.rmtree(Path(os.environ["XDG_CACHE_HOME"], "parley"), ignore_errors=True)
+        empty_cache()
         done = subprocess.run([binary(), *line.split()], check=False, capture_output=True, text=True)
         assert done.returncode == 0, done.stderr
 

@@ -5,7 +5,10 @@ from collections.abc import Iterator
 from typing import Any
 
 import lightgbm
+import myfm
 import numpy as np
+import polars as pl
+import pygam
 from implicit.cpu.als import AlternatingLeastSquares
 from inputs import Case, Inputs
 from sklearn import decomposition, linear_model, metrics, neural_network
@@ -32,6 +35,18 @@ def linear(data: Inputs) -> Iterator[Case]:
         yield from fit_and_use("ridge", form, parley.Regressor(), linear_model.Ridge(), x, data.amount, "predict")
         pca = parley.LSI(10, center=True), decomposition.PCA(10)
         yield from fit_and_use("PCA", form, *pca, x, None, "transform")
+
+
+def layouts(data: Inputs) -> Iterator[Case]:
+    """The prediction of a linear model from other types and layouts of the same numbers."""
+    x, frame = data.matrix, data.frame
+    of_matrix = {"float64 matrix": x.astype(float), "Fortran matrix": np.asfortranarray(x)}
+    of_frame = {"float64 frame": frame.astype(float), "Polars frame": pl.from_pandas(frame)}
+    for trained, forms in (x, of_matrix), (frame, of_frame):
+        models = [model.fit(trained, data.amount) for model in (parley.Regressor(), linear_model.Ridge())]
+        for form, rows in forms.items():
+            own, peer = (functools.partial(model.predict, rows) for model in models)
+            yield Case("ridge predict", "Python", form, data.rows, own, "sklearn", peer)
 
 
 def families(data: Inputs) -> Iterator[Case]:
@@ -74,6 +89,15 @@ def network(data: Inputs) -> Iterator[Case]:
     yield from fit_and_use("mlp", "matrix", own, peer, data.matrix, data.label, "predict_proba")
 
 
+def nonlinear(data: Inputs) -> Iterator[Case]:
+    """A factorization machine and an additive model of a fiftieth of the rows, since the peers would take minutes."""
+    rows = max(1000, data.rows // 50)
+    fm = parley.Classifier("fm"), myfm.MyFMClassifier(8)
+    yield from fit_and_use("fm", "sparse", *fm, data.words[:rows], data.word_label[:rows], "predict_proba")
+    gam = parley.Regressor("gam"), pygam.LinearGAM()
+    yield from fit_and_use("gam", "frame", *gam, data.frame.iloc[:rows, :15], data.amount[:rows], "predict")
+
+
 def topics(data: Inputs) -> Iterator[Case]:
     """NMF and LDA of a fiftieth of the rows, since the peers would take minutes for all."""
     x = data.words[: max(1000, data.rows // 50)]
@@ -92,4 +116,4 @@ def recommender(data: Inputs) -> Iterator[Case]:
     yield Case("recommend", "Python", "sparse", data.rows, own.recommend, "implicit", lambda: peer.recommend(users, x))
 
 
-GROUPS = linear, families, sparse, trees, network, topics, recommender
+GROUPS = linear, layouts, families, sparse, trees, network, nonlinear, topics, recommender

@@ -11,10 +11,11 @@ import warnings
 from collections.abc import Callable
 
 import by_command
+import in_go
 import in_python
 from inputs import Inputs
 
-GROUPS = {group.__name__: group for group in (*in_python.GROUPS, *by_command.GROUPS)}
+GROUPS = {group.__name__: group for group in (*in_python.GROUPS, *by_command.GROUPS, *in_go.GROUPS)}
 # A call is repeated until it has taken so many seconds in all, or so many times.
 REPEAT_SECONDS, REPEATS = 2, 10
 

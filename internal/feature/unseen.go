@@ -59,13 +59,18 @@ func (t *Transform) watchedColumns() *UnseenCounter {
 			u.Columns = append(u.Columns, c)
 		}
 	}
+	u.setUsual()
+	return u
+}
+
+// setUsual sets the intervals of the Columns, for as many rows as stay in the processor's first-level cache.
+func (u *UnseenCounter) setUsual() {
 	const intervals = 512
 	for range 1 + intervals/max(1, len(u.Columns)) {
 		for _, c := range u.Columns {
 			u.usual.Append(c.first, c.low, c.high)
 		}
 	}
-	return u
 }
 
 // AddRows is Add for the rows from first to end-1.
@@ -95,7 +100,7 @@ func (u *UnseenCounter) Add(rows *batch.CSR, row int) {
 		if u.Columns[i].Numeric {
 			usual := u.usual.Leading(i, columns[at:], values[at:])
 			at += usual
-			if i += usual; i >= len(u.Columns) {
+			if i += usual; i == len(u.Columns) {
 				return
 			}
 		}

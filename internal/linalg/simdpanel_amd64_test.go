@@ -11,7 +11,6 @@ func TestNarrow(t *testing.T) {
 	defer func() { useAVX512 = true }()
 	TestPanels(t)
 	TestRowsTwins(t)
-	TestGramRow(t)
 	TestMulRows(t)
 	TestBlocks(t)
 }

@@ -2,6 +2,7 @@ package softmax
 
 import (
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"
 	"parley/internal/rows/batch"
 )
@@ -43,7 +44,10 @@ func (m *Model) Probabilities(dst []float32, rows *batch.CSR, weights []float32)
 	const blockMargins = 512 // so many exponentials are computed together
 	classes := len(m.labels)
 	block := max(1, blockMargins/classes)
-	margins := make([]float64, min(block, rows.Rows())*classes)
+	s := m.scratch.Get().(*scratch)
+	defer m.scratch.Put(s)
+	s.block = buffer.Resize(s.block, block*classes)
+	margins := s.block
 	for first := 0; first < rows.Rows(); first += block {
 		n := min(block, rows.Rows()-first)
 		for i := range n {

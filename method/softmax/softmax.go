@@ -52,6 +52,7 @@ type scratch struct {
 	before    []float32 // the state as it was pulled
 	margins   []float64 // a row's margins, which are overwritten by its gradient
 	gradients []float32
+	block     []float64 // the margins of several rows
 }
 
 // Settings are the classes and the loss of a model.

@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
 import pandas as pd
+import polars as pl
 import pyarrow as pa
 import pytest
 import scipy.sparse
@@ -96,6 +97,60 @@ def test_inputs_of_several_requests(homes, matrix, monkeypatch):
     monkeypatch.setattr("parley._inputs.MAX_BYTES", 1 << 20)
     with pytest.raises(InputError, match=r"3001: .*size"):
         fitted.predict(rows)
+
+
+def measurements(rows, columns):
+    """Return seeded numbers with a few zeros, a column that the models center, and labels."""
+    random = np.random.default_rng(columns)
+    X = random.standard_normal((rows, columns), np.float32)
+    y = X[:, 0] + X[:, 1] + random.standard_normal(rows)
+    X[random.random(X.shape) < 0.001] = 0
+    X[:, 2] += 1e5
+    return X, y
+
+
+@pytest.mark.filterwarnings("ignore::parley.ParleyWarning")
+@pytest.mark.parametrize("columns", [5, 43])
+def test_layouts_of_a_matrix_give_the_bits_of_the_portable_command(columns, monkeypatch):
+    X, y = measurements(5000, columns)
+    network = Classifier("mlp", model={"hidden": [10]}, run={"epochs": 1})
+    methods = [
+        Classifier().fit(X[:500], y[:500] > 0).predict_proba,
+        Classifier().fit(X[:500], np.digitize(y[:500], [-1, 1])).predict_proba,
+        Regressor("poisson").fit(X[:500], abs(y[:500])).predict,
+        network.fit(X[:500], y[:500] > 0).predict_proba,
+        LSI(3, center=True).fit(X[:500]).transform,
+    ]
+    forms = X.astype(float), np.asfortranarray(X), np.repeat(X, 2, axis=1)[:, ::2], scipy.sparse.csr_array(X)
+    for method in methods:
+        method(X[:1])  # The child starts with the processor's kernels.
+        with monkeypatch.context() as patch:
+            patch.setenv("PARLEY_KERNELS", "portable")
+            assert_same_as_the_command(method, X, *forms)
+
+
+@pytest.mark.filterwarnings("ignore::parley.ParleyWarning")
+@pytest.mark.parametrize("columns", [5, 43])
+def test_a_frame_of_numbers_gives_the_bits_and_warnings_of_the_portable_command(columns, monkeypatch):
+    X, y = measurements(5000, columns)
+    frame = pd.DataFrame(X).add_prefix("x")
+    fitted = Regressor().fit(frame[:2000], y[:2000])
+    frame.iloc[3000::301, 1] = np.nan
+    frame.iloc[::777, 3] = 50
+    assert "7 of x3" in outcome(fitted.predict, frame)[1][0]
+    monkeypatch.setenv("PARLEY_KERNELS", "portable")
+    assert_same_as_the_command(fitted.predict, frame, frame.astype(float), pl.from_pandas(frame))
+
+
+@pytest.mark.parametrize(("value", "message"), [(np.nan, "NaN"), (-np.inf, "infinity"), (1e15, "scale them")])
+def test_an_unusable_value_of_a_matrix_is_an_error(value, message):
+    X, _ = measurements(5000, 43)
+    fitted = LSI(2).fit(X[:100])
+    X = X.astype(float)
+    X[4000, 42] = value * 1.01
+    for form in X, np.asfortranarray(X), scipy.sparse.csr_array(X):
+        with pytest.raises(InputError, match=message):
+            fitted.transform(form)
 
 
 @pytest.fixture(scope="module")

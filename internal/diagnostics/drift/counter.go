@@ -76,7 +76,7 @@ func (c *Counter) Add(dst *Counts, rows *batch.CSR, inputs []feature.InputValues
 			continue
 		}
 		n := 0
-		if !skipsAny && len(c.far) == 0 {
+		if !skipsAny && len(c.features) > 0 && len(c.far) == 0 {
 			n = c.addFullRows(dst, rows, row)
 		}
 		if n == 0 && len(c.features)+len(c.far) > 0 {
@@ -98,9 +98,6 @@ func (c *Counter) Add(dst *Counts, rows *batch.CSR, inputs []feature.InputValues
 func (c *Counter) addFullRows(dst *Counts, rows *batch.CSR, first int) int {
 	const fewest, most, columnsAtOnce = 32, 512, 8
 	width := int(rows.Offsets[first+1] - rows.Offsets[first])
-	if len(c.features) == 0 {
-		return 0
-	}
 	n, matrix := rows.FullRows(first, min(first+most, rows.Rows()), width)
 	if n < fewest {
 		return 0

@@ -1,0 +1,63 @@
+// Command ingo is the program that in_go.py times. It reads a matrix of float64 from rows.bin, with as many columns as
+// its argument says. For each line "train" or "predict" of its input, it does that through the Go packages, and then
+// prints an empty line.
+package main
+
+import (
+	"bufio"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"log"
+	"os"
+	"slices"
+	"strconv"
+
+	"parley"
+	"parley/model"
+)
+
+func main() {
+	if err := run(); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func run() error {
+	columns, err := strconv.Atoi(os.Args[1])
+	if err != nil {
+		return err
+	}
+	data, err := os.ReadFile("rows.bin")
+	if err != nil {
+		return err
+	}
+	matrix := make([]float64, len(data)/8)
+	if _, err := binary.Decode(data, binary.NativeEndian, matrix); err != nil {
+		return err
+	}
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); fmt.Println() {
+		if lines.Text() == "train" {
+			_, err = parley.Train(context.Background(), parley.Request{JobFile: "job.json", Force: true})
+		} else {
+			err = predict(matrix, columns)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func predict(matrix []float64, columns int) error {
+	m, err := model.Open("in_go")
+	if err != nil {
+		return err
+	}
+	for row := range slices.Chunk(matrix, columns) {
+		if _, err := m.Predict(model.Dense(row)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
