@@ -1,6 +1,7 @@
 """The cases of the Go packages, which the program in ingo/ calls. Its start is not timed."""
 
 import functools
+import os
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -13,7 +14,9 @@ from sklearn import linear_model
 
 def go_packages(data: Inputs) -> Iterator[Case]:
     """A logistic regression of a Parquet file, and its predictions for a matrix, which Go takes row by row."""
-    subprocess.run(["go", "build", "-o", Path("ingo").absolute()], cwd=Path(__file__).with_name("ingo"), check=True)
+    source = Path(__file__).with_name("ingo")
+    usual = {name: value for name, value in os.environ.items() if name != "XDG_CACHE_HOME"}  # It keeps Go's cache.
+    subprocess.run(["go", "build", "-o", Path("ingo").absolute()], cwd=source, env=usual, check=True)
     pl.from_pandas(data.frame.assign(y=data.label.astype(int))).write_parquet("rows.parquet")
     write_job({"train": "rows.parquet", "label": "y"}, {"kind": "logistic"}, "in_go")
     x, peer = data.matrix.astype(float), linear_model.LogisticRegression()

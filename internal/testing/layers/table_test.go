@@ -22,7 +22,7 @@ var floors = [][]string{
 	{"predict"},
 	{"node", "serve", "model"},
 	{"runner"},
-	{"cmd", "test", "examples", "."},
+	{"cmd", "test", "examples", "experiments", "."},
 }
 
 // order has every package of the module, the lowest rows first. A package imports
@@ -115,6 +115,7 @@ var order = [][]string{
 
 	{"cmd/parley/manpage"},
 	{".", "cmd/parley", "test/process", "test/networks"},
+	{"experiments/interfaces/ingo"},
 }
 
 // drivers own time, network and goroutines. All other packages are cores: they are
