@@ -22,6 +22,11 @@ func splitSquaresAVX2(high *float64, low *float64, x *float64, n int)
 //go:noescape
 func standardizeAVX2(dst *float32, x *float64, center float64, scale float64, n int)
 
+// countAboveAVX2 is CountAbove, in eight lanes.
+//
+//go:noescape
+func countAboveAVX2(lanes *[8]int64, x *float64, edge float64, n int)
+
 // leadingBetweenAVX2 is LeadingBetween, rounded down to a multiple of 8.
 //
 //go:noescape
@@ -81,3 +86,13 @@ func leadingWithinAVX2(index *uint32, values *float32, columns *uint32, low *flo
 //
 //go:noescape
 func maxIndexAVX2(index *uint32, n int) uint32
+
+// dotRowsAVX2 is DotRows. n is the width rounded down to a multiple of 8, and mask selects the other columns.
+//
+//go:noescape
+func dotRowsAVX2(dst *float64, matrix *float32, weights *float32, mask *int32, rows int, width int, n int)
+
+// shiftAndScaleAVX2 is ShiftAndScale.
+//
+//go:noescape
+func shiftAndScaleAVX2(dst *float32, x *float32, centers *float64, factors *float64, n int)

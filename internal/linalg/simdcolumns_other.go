@@ -14,6 +14,8 @@ func simdAddColumns([]float64, [][]float32, []float32) int { return 0 }
 
 func simdDotColumns(*[ColumnGroup][4]float64, []float64, [][]float32, bool) int { return 0 }
 
+func simdCountAbove([]float64, float64) (int, int64) { return 0, 0 }
+
 func simdLeadingBetween(x []float64, low, high float64) int { return 0 }
 
 func simdLeadingWithMoreDecimals(x []float64, power float64) int { return 0 }
@@ -31,3 +33,7 @@ func simdMarkZeros([]uint32, []float32, uint32, float32) (int, uint32) { return 
 func simdLeadingWithin(_ []uint32, _ []float32, _ []uint32, _, _ []float32) int { return 0 }
 
 func simdMaxIndex([]uint32) (uint32, bool) { return 0, false }
+
+func simdDotRows(_ []float64, _, _ []float32) int { return 0 }
+
+func simdShiftAndScale(_, _ []float32, _, _ []float64) int { return 0 }
