@@ -36,7 +36,7 @@ func (m *Model) outputs(rows *batch.CSR, keep func(i int) bool, parameters []flo
 	return unknown
 }
 
-// setRows sets the matrix to some ascending rows without their unknown columns, and returns how many nonzeros these have.
+// setRows sets the matrix to some ascending rows. It leaves out the nonzeros in unknown columns, and counts them.
 func (s *csrMatrix) setRows(rows *batch.CSR, some []int) (unknown int64) {
 	s.offsets, s.index, s.values = append(s.offsets[:0], 0), s.index[:0], s.values[:0]
 	var lo, hi uint32 // consecutive nonzeros are copied at once
