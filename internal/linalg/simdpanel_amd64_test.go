@@ -11,6 +11,7 @@ func TestNarrow(t *testing.T) {
 	defer func() { useAVX512 = true }()
 	TestPanels(t)
 	TestRowsTwins(t)
+	TestAddTransposedProduct(t)
 	TestMulRows(t)
 	TestBlocks(t)
 }
