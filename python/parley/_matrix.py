@@ -18,7 +18,7 @@ from ._table import is_frame, is_table, opened, table_of_cells
 # A matrix is converted in parts of about this many values, to avoid a second full copy.
 BATCH_VALUES = 1 << 19
 # It goes to the child process in smaller ones, which stay in the processor's cache.
-PART_VALUES = 1 << 16
+PART_VALUES = 1 << 17
 # In sparse rows, the binary treats values of this magnitude as 0.
 TOO_LARGE = 1e15
 

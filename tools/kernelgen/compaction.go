@@ -102,7 +102,9 @@ func (k *kernel) returnLargest(y reg.VecVirtual) {
 	x := k.xmm(k.VPMAXUD, y.AsX(), into(k.XMM(), func(o ...operand.Op) { k.VEXTRACTI128(operand.U8(1), y, o[0]) }))
 	k.VPMAXUD(k.xmm(k.VPSHUFD, operand.U8(0b01001110), x), x, x)
 	k.VPMAXUD(k.xmm(k.VPSHUFD, operand.U8(0b10110001), x), x, x)
-	k.VMOVD(x, addressOf(k.ReturnIndex(0)))
+	result := k.GP32()
+	k.VMOVD(x, result)
+	k.Store(result, k.ReturnIndex(0))
 }
 
 func leadingWithin(c *build.Context) {
