@@ -82,8 +82,13 @@ func (m *Model) eachDerived(rows *batch.CSR, keep func(i int) bool, weights []fl
 			if keep(next) {
 				r.rows[n] = next
 				r.labels[n] = rows.Labels[next]
-				r.margins[n], _ = marginOf(rows, next, weights)
 				n++
+			}
+		}
+		for first, end := 0, 1; end <= n; end++ { // each run of consecutive rows
+			if end == n || r.rows[end] != r.rows[end-1]+1 {
+				setMargins(r.margins[first:end], rows, r.rows[first], weights)
+				first = end
 			}
 		}
 		r.gradients = r.margins

@@ -55,6 +55,7 @@ def run(
         env["PARLEY_BAR"] = "1"
     if cores is not None:
         env["GOMAXPROCS"] = str(cores)
+    own_python = own_python or reuse  # Commands can share a process only if they have the same environment.
     if own_python and sys.executable and ("torch" in sys.modules or importlib.util.find_spec("torch")):
         env.setdefault("PARLEY_PYTHON", sys.executable)
     try:

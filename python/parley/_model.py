@@ -566,7 +566,7 @@ class Model:
         with self._on_disk() as scratch:
             # The array `unsupported` says what the command warns of, and attributes such as `coef_` are not affected.
             options = ("--to=npz", f"--out={scratch / 'model.npz'}")
-            _command.run("model", "export", scratch, *options, scratch=scratch, on_warning=lambda _: None)
+            _command.run("model", "export", scratch, *options, scratch=scratch, on_warning=lambda _: None, reuse=True)
             with np.load(scratch / "model.npz") as arrays:
                 return dict(arrays)
 
