@@ -19,7 +19,7 @@ func (r DataRules) Has(b DataBehavior) bool { return int(r) >= int(b) }
 // fitting, which such a job must not get.
 func (r DataRules) IsFrozen() bool { return r <= 9 }
 
-// The behaviors of the data rules. docs/formats/model.md says which release wrote which version.
+// The behaviors of the data rules. docs/formats/older.md says which release wrote which version.
 const (
 	TypeInference       DataBehavior = 2 // types, notations and missing values are inferred, or set by data.read
 	AnyCaseLabel        DataBehavior = 2 // the default label column may be named in any case
