@@ -1,9 +1,6 @@
 package linalg
 
-import (
-	"math"
-	"slices"
-)
+import "math"
 
 // Sigmoid returns 1 / (1 + exp(-x)). The error is below 3 ulp.
 func Sigmoid(x float64) float64 {
@@ -17,7 +14,8 @@ func Sigmoid(x float64) float64 {
 // SigmoidAll replaces each element by its Sigmoid.
 func SigmoidAll(x []float64) {
 	var odds [64]float64
-	for some := range slices.Chunk(x, len(odds)) {
+	for first := 0; first < len(x); first += len(odds) { // slices.Chunk would make x escape to the heap
+		some := x[first:min(first+len(odds), len(x))]
 		for i, margin := range some {
 			odds[i] = -math.Abs(margin)
 		}
