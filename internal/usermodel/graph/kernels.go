@@ -16,8 +16,8 @@ type kernel struct {
 
 // kernels are by message.GraphStep.Op. As in PyTorch, the maximum or minimum with NaN is NaN.
 var kernels = map[string]kernel{
-	"copy":    {arguments: 1, apply: func(dst, a, _, _ []float32) { copy(dst, a) }},
-	"relu":    {arguments: 1, apply: func(dst, a, _, _ []float32) { linalg.ReLU(dst, a) }},
+	"copy": {arguments: 1, apply: func(dst, a, _, _ []float32) { copy(dst, a) }},
+	"relu": {arguments: 1, apply: func(dst, a, _, _ []float32) { linalg.ReLU(dst, a) }},
 	// It rounds as PyTorch does, since the logit of a value near 1 magnifies the last bit.
 	"sigmoid": unary(func(x float64) float64 { return float64(1 / (1 + float32(math.Exp(-x)))) }),
 	"tanh":    unary(math.Tanh),
