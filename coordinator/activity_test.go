@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/param"
 	"parley/internal/plan"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // TestActivity: loading has a time left, and a job that stands still has no activity until it moves again.
@@ -15,8 +16,8 @@ func TestActivity(t *testing.T) {
 	f.settle()
 	load := func(quarters int64) *JobActivity {
 		w := f.workers.all[0]
-		status := WorkerStatus{Worker: w.id, Term: w.term, Loaded: quarters * f.Plan().Train.Rows / 4}
-		f.Step(f.now, w.node, NodeProgress{Workers: []WorkerStatus{status}})
+		status := &parleyv1.WorkerStatus{Worker: w.id, Term: w.term, Loaded: quarters * f.Plan().Train.Rows / 4}
+		f.Step(f.now, w.node, &parleyv1.JobProgress{Workers: []*parleyv1.WorkerStatus{status}})
 		f.pass(time.Second)
 		return f.Status(f.now).Activity
 	}

@@ -1,12 +1,12 @@
 package coordinator
 
 // This file is the second half of a takeover, in which a restarted or newly elected coordinator continues a job.
-// Recover (takeover.go) has rebuilt the Machine from its stored state. The machine now collects a NodeInventory from
-// each node, and Machine.reconcile decides from these whether the work goes on in place, rolls back, or starts over.
+// Recover (takeover.go) has rebuilt the Machine from its stored state. The machine now collects an inventory from each
+// node, and Machine.reconcile decides from these whether the work goes on in place, rolls back, or starts over.
 //
-// An inventory lists what a node still has of the job: its ranges and replicas with their era, its workers, and
-// whether it has opened the data (Prepared). Any is false if it has nothing at all. The stored state says where the
-// last coordinator had put things, and may be out of date:
+// An inventory (parleyv1.Holding) lists what a node still has of the job: its ranges and replicas with their era, its
+// workers, and whether it has opened the data (Prepared). It is nil if the node has nothing at all. The stored state
+// says where the last coordinator had put things, and may be out of date:
 //   - rangeSet.servers has the server of each range, and rangeSet.moving the one range that was moving, if any.
 //   - rangeSet.replicas has the replica of each range. Its view is a serial number that tells it from earlier
 //     replicas. A server lists a replica under the ID id.Copy(view), from which Original and View return the two
@@ -18,7 +18,10 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // takeoverMode says how a new coordinator continues a job.
@@ -48,24 +51,25 @@ type coordinatorTakeover struct {
 	mode takeoverMode
 	// leftIn is the phase in which the last coordinator left the job.
 	leftIn Phase
-	// inventories has the inventory of each node that has reconnected. It is empty for a node that is known to be dead.
-	inventories map[param.NodeID]NodeInventory
+	// inventories has a copy of the inventory of each node that has reconnected. It is nil for a node that is known to
+	// be dead.
+	inventories map[param.NodeID]*parleyv1.Holding
 	// deferred has one function for each other response that has arrived during the takeover, which applies it
 	// afterwards.
 	deferred []func()
 }
 
-// apply records the inventory of a node. One that arrives after the takeover is ignored.
-func (h NodeInventory) apply(m *Machine, from *member) {
+// applyHolding records the inventory of a node. One that arrives after the takeover is ignored.
+func applyHolding(m *Machine, from *member, h *parleyv1.Holding) {
 	if m.takeover != nil {
-		m.takeover.inventories[from.Node] = h
+		m.takeover.inventories[from.Node] = proto.CloneOf(h)
 	}
 }
 
 // anyHasState reports whether any node still has state of the job.
 func (t *coordinatorTakeover) anyHasState() bool {
 	for _, h := range t.inventories {
-		if h.Any {
+		if h != nil {
 			return true
 		}
 	}
@@ -140,7 +144,7 @@ func (r *rangeSet) canFailOverAbsent(t *coordinatorTakeover) bool {
 
 // has reports whether a node has the range or replica with this ID.
 func (t *coordinatorTakeover) has(node param.NodeID, id param.RangeID) bool {
-	return slices.Contains(t.inventories[node].Ranges, id)
+	return slices.Contains(t.inventories[node].GetRanges(), id)
 }
 
 // hasReplica reports whether a stored replica of a range was ready for failover, and its node still has it.
@@ -171,14 +175,14 @@ func (t *coordinatorTakeover) adopt() {
 	for _, x := range t.members {
 		h := t.inventories[x.Node]
 		// If the ranges have to be created anew, hadState marks the node as one that may still hold old ones.
-		x.hadState = h.Any
+		x.hadState = h != nil
 		// The newest era that any node reports is the current one, since each rollback raises it.
-		t.ranges.era = max(t.ranges.era, h.Era)
-		if len(h.Ranges) > 0 {
+		t.ranges.era = max(t.ranges.era, h.GetEra())
+		if len(h.GetRanges()) > 0 {
 			// The node was given ranges, so its access to the checkpoints need not be probed again.
 			x.storage = storageVisible
 		}
-		if h.Prepared {
+		if h.GetPrepared() {
 			x.trainer = prepared
 			t.workers.adopt(x.Node, h.Workers)
 		}
@@ -234,7 +238,7 @@ func (t *coordinatorTakeover) estimateVersion() param.Version {
 	}
 	var rounds []param.Round
 	for _, h := range t.inventories {
-		for _, w := range h.Workers {
+		for _, w := range h.GetWorkers() {
 			rounds = append(rounds, w.Round)
 		}
 	}
@@ -257,18 +261,17 @@ func (t *coordinatorTakeover) startOver() {
 	t.emit(Event{Kind: "recovery", Message: text})
 	for _, x := range t.members {
 		// Again tells the node that the job is not over, but will begin anew.
-		t.send(x.Node, Order{End: &EndJobOrder{Reason: "the coordinator was away", Again: true}})
+		t.send(x.Node, &parleyv1.End{Reason: "the coordinator was away", Again: true})
 	}
 	t.enter(Waiting)
 }
 
 // dropStaleRanges removes the ranges of eras other than the given one from the nodes' inventories, since they are
 // stale.
-func (t *coordinatorTakeover) dropStaleRanges(era int) {
-	for node, h := range t.inventories {
-		if h.Era != era {
+func (t *coordinatorTakeover) dropStaleRanges(era int64) {
+	for _, h := range t.inventories {
+		if h != nil && h.Era != era {
 			h.Ranges = nil
-			t.inventories[node] = h
 		}
 	}
 }
@@ -303,17 +306,17 @@ func (r *rangeSet) settleReplicas(t *coordinatorTakeover) {
 		r.replicas[id] = replica{}
 		if r.job.Run.Replicas > 1 && t.has(r.servers[id], id) {
 			// An order without a destination has the server stop replicating the range.
-			r.send(r.servers[id], Order{Copy: &ReplicateOrder{Range: id}})
+			r.send(r.servers[id], &parleyv1.CopyOrder{Range: id})
 		}
 	}
 	for _, x := range r.members {
-		for _, id := range t.inventories[x.Node].Ranges {
+		for _, id := range t.inventories[x.Node].GetRanges() {
 			if !id.IsCopy() || int(id.Original()) >= len(r.replicas) {
 				continue
 			}
 			// This is not the replica that the stored state names, so the order with Forget has the node delete it.
 			if c := r.replicas[id.Original()]; c.node != x.Node || id != id.Original().Copy(c.view) {
-				r.send(x.Node, Order{Copy: &ReplicateOrder{Range: id.Original(), View: id.View(), Forget: true}})
+				r.send(x.Node, &parleyv1.CopyOrder{Range: id.Original(), View: uint32(id.View()), Forget: true})
 			}
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // bestMakespan tries all divisions of some units.
@@ -130,7 +131,7 @@ func newMeteredJob(kind string) *meteredJob {
 	for _, node := range j.nodes {
 		c.members.add(Member{Node: node})
 		for range 4 {
-			j.workers.all = append(j.workers.all, &worker{state: assigned, node: node})
+			j.workers.all = append(j.workers.all, &worker{state: assigned, node: node, status: new(parleyv1.WorkerStatus)})
 		}
 	}
 	return j
@@ -155,7 +156,7 @@ func TestRecoveredTrainer(t *testing.T) {
 	shares := map[param.NodeID]int{"a": 8, "b": 8, "c": 8, "d": 4}
 	for _, node := range j.nodes {
 		for range shares[node] {
-			j.workers.all = append(j.workers.all, &worker{state: assigned, node: node})
+			j.workers.all = append(j.workers.all, &worker{state: assigned, node: node, status: new(parleyv1.WorkerStatus)})
 		}
 	}
 	for pass := range param.Round(40) {

@@ -1,9 +1,9 @@
 package coordinator
 
 // This file takes a checkpoint, and stops a job after its last one. The checkpointer (checkpointer.go has its state)
-// chooses a version slightly ahead of the ranges, and sends each server a SnapshotOrder. When all have written their
-// parts, the server of the first range gets a CommitCheckpointOrder, and writes the manifest. Training goes on
-// meanwhile, and also if a checkpoint fails. The workflows decide when to call it.
+// chooses a version slightly ahead of the ranges, and sends each server an order Snapshot. When all have written their
+// parts, the server of the first range gets an order Commit, and writes the manifest. Training goes on meanwhile, and
+// also if a checkpoint fails. The workflows decide when to call it.
 //
 // It relies on these terms:
 //   - ranges.version and ranges.newest are the lowest and the highest version that the ranges have reported. In
@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // takePeriodic begins a checkpoint if one is due, at a version no later than target, the round at which the workers
@@ -107,12 +108,12 @@ func (b *checkpointer) beginAt(version param.Version) {
 		parts:      make([][]byte, len(b.ranges.servers)),
 		began:      b.now,
 	}
-	o := SnapshotOrder{Checkpoint: b.running.Checkpoint}
+	lastDir := ""
 	if last := b.newest(); last != nil {
-		o.Last = last.Dir
+		lastDir = last.Dir
 	}
 	for _, node := range b.running.awaited {
-		b.send(node, Order{Snapshot: &o, Ranges: b.ranges.of(node)})
+		b.send(node, &parleyv1.Snapshot{Name: b.running.name(), Ranges: b.ranges.of(node), Last: lastDir})
 	}
 }
 
@@ -144,20 +145,22 @@ func (b *checkpointer) abort(err error) {
 	b.endPending()
 }
 
-// apply keeps a server's parts of a checkpoint, and has it committed when all are written.
-func (s SnapshotResponse) apply(m *Machine, from *member) {
+// applySnapped keeps a server's parts of a checkpoint, and has it committed when all are written.
+func applySnapped(m *Machine, from *member, s *parleyv1.Snapped) {
+	err := s.Fault.Err()
 	b := m.checkpoints
-	if s.Checkpoint.InMemory() && s.Err != nil {
-		b.keptFailed(s.Checkpoint.Version)
+	checkpoint := CheckpointNamed(s.Name)
+	if checkpoint.InMemory() && s.Fault != nil {
+		b.keptFailed(checkpoint.Version)
 	}
 	running := m.checkpoints.running
-	if running == nil || running.Checkpoint != s.Checkpoint || running.committing ||
+	if running == nil || running.Checkpoint != checkpoint || running.committing ||
 		!slices.Contains(running.awaited, from.Node) {
 		return
 	}
 	switch {
-	case s.Err != nil:
-		b.abort(m.errorAt(from.Node, s.Err))
+	case err != nil:
+		b.abort(m.errorAt(from.Node, err))
 	// A range was already beyond the version. The checkpoint is tried again at once, with more than twice the lead.
 	case s.Passed:
 		b.running = nil
@@ -175,26 +178,28 @@ func (s SnapshotResponse) apply(m *Machine, from *member) {
 			running.committing = true
 			// The manifest also stores what a resumed job needs beside the parameters: the validation scores so far,
 			// the position of a stream, and the results of the first fit of data.refit.
-			m.send(m.ranges.servers[0], Order{Commit: &CommitCheckpointOrder{
-				Checkpoint: s.Checkpoint,
-				Parts:      running.parts,
-				Scores:     m.flow.progress().scores,
-				Stream:     running.stream,
-				FirstFit:   m.firstFit,
-			}})
+			o := NewOrder(&parleyv1.Commit{Name: running.name()})
+			o.Checkpoint = &CheckpointContents{
+				Parts:    running.parts,
+				Scores:   m.flow.progress().scores,
+				Stream:   running.stream,
+				FirstFit: m.firstFit,
+			}
+			m.sendOrder(m.ranges.servers[0], o)
 		}
 	}
 }
 
-// apply records a complete checkpoint, and forgets those that the server has pruned.
-func (c CommitCheckpointResponse) apply(m *Machine, from *member) {
+// applyCommitted records a complete checkpoint, and forgets those that the server has pruned.
+func applyCommitted(m *Machine, from *member, c *parleyv1.Committed) {
+	err := c.Fault.Err()
 	b := m.checkpoints
 	s := m.checkpoints.running
-	if s == nil || !s.committing || s.Checkpoint != c.Checkpoint || m.ranges.servers[0] != from.Node {
+	if s == nil || !s.committing || s.Checkpoint != CheckpointNamed(c.Name) || m.ranges.servers[0] != from.Node {
 		return
 	}
-	if c.Err != nil {
-		b.abort(m.errorAt(from.Node, c.Err))
+	if err != nil {
+		b.abort(m.errorAt(from.Node, err))
 		return
 	}
 	b.complete = append(b.complete, s.Checkpoint)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // Checkpoint names a checkpoint.
@@ -20,6 +21,19 @@ type Checkpoint struct {
 	Dir string
 	// Version is that of all its ranges: the number of rounds that it includes.
 	Version param.Version
+}
+
+// name returns the message that names the checkpoint, or nil for nil.
+func (c *Checkpoint) name() *parleyv1.CheckpointName {
+	if c == nil {
+		return nil
+	}
+	return &parleyv1.CheckpointName{Dir: c.Dir, Version: c.Version}
+}
+
+// CheckpointNamed returns the checkpoint that a message names.
+func CheckpointNamed(name *parleyv1.CheckpointName) Checkpoint {
+	return Checkpoint{Dir: name.GetDir(), Version: name.GetVersion()}
 }
 
 // checkpointer schedules the checkpoints of a job and tracks the completed ones.

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"parley/internal/job"
 	"parley/internal/job/kind"
 	"parley/internal/param"
@@ -52,7 +54,7 @@ type jobContext struct {
 	// quarantineLogged says that the bad rows, which training skips, have been listed in events of the kind quarantine.
 	// A job that starts over must not list them again.
 	quarantineLogged bool
-	// nodeWarnings are those that nodes have sent in a NodeRemark.
+	// nodeWarnings are those that nodes have sent in a parleyv1.Remark.
 	nodeWarnings []param.Warning
 	// lifecycle has the job's phase, the times of its phases, and the cause of its failure.
 	lifecycle
@@ -85,8 +87,11 @@ type jobContext struct {
 // stuck worker or range soon blocks all the others.
 func (d *jobContext) idleFor(limit time.Duration) bool { return d.now.Sub(d.lastComputing) > limit }
 
-// send queues an order for a node.
-func (d *jobContext) send(to param.NodeID, o Order) {
+// send queues an order for a node, given the body of its message.
+func (d *jobContext) send(to param.NodeID, body proto.Message) { d.sendOrder(to, NewOrder(body)) }
+
+// sendOrder is send for an order that has more than its message.
+func (d *jobContext) sendOrder(to param.NodeID, o Order) {
 	o.To = to
 	d.orders = append(d.orders, o)
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // beforePause returns a job whose workers have just been ordered to pause, and the round of the pause.
@@ -18,7 +19,7 @@ func beforePause(t *testing.T, overrides ...string) (*fixture, param.Round) {
 func TestPausesValidateAndAreSpacedByTheirCost(t *testing.T) {
 	f, round := beforePause(t)
 	for _, w := range f.workers.all {
-		f.ended(w.node, w.id, WorkerEnded{Released: true, Round: round})
+		f.ended(w.node, w.id, &parleyv1.WorkerEnd{Released: true, Round: round})
 	}
 	if f.phase != Evaluating || len(f.units.readers()) > 0 {
 		t.Fatalf("phase %s on %v, before the ranges have reached round %d", f.phase, f.units.readers(), round)
@@ -38,7 +39,7 @@ func TestPausesValidateAndAreSpacedByTheirCost(t *testing.T) {
 func TestPauseIsGivenUpIfAWorkerHasPassedIt(t *testing.T) {
 	f, round := beforePause(t)
 	for _, w := range f.workers.all {
-		f.ended(w.node, w.id, WorkerEnded{Released: true, Round: round + param.Round(w.id/3)})
+		f.ended(w.node, w.id, &parleyv1.WorkerEnd{Released: true, Round: round + param.Round(w.id/3)})
 	}
 	f.settle()
 	if f.phase != Training || f.workers.any(finished) || f.training().stopping.target() != f.Plan().Rounds {

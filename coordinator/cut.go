@@ -23,6 +23,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // skippedTrial is the score of the trial at which a search was cut. No real trial scores -Inf, so the list of scores,
@@ -91,15 +92,15 @@ func (j *earlyStopping) lastRound() param.Round {
 // releaseAt has the workers end at an earlier round. They keep running until then, since a new assignment would have
 // those of a full-batch method load their rows again.
 func (c *workerSet) releaseAt(round param.Round) {
-	ends := map[param.NodeID][]Assignment{}
+	ends := map[param.NodeID][]*parleyv1.Assignment{}
 	for _, w := range c.all {
 		if w.hosted() {
-			ends[w.node] = append(ends[w.node], Assignment{Worker: w.id, Term: w.term, Until: round})
+			ends[w.node] = append(ends[w.node], &parleyv1.Assignment{Worker: w.id, Term: w.term, Until: round})
 		}
 	}
 	for _, x := range c.members {
 		if ends[x.Node] != nil {
-			c.send(x.Node, Order{Release: ends[x.Node]})
+			c.send(x.Node, &parleyv1.Release{Workers: ends[x.Node]})
 		}
 	}
 }
@@ -162,11 +163,11 @@ func (t *trainingWorkflow) postponeCut() {
 // strength. The method makes that search itself, by cross-validation: for each fold it trains along a path of
 // decreasing strengths. Tallies has an entry for each epoch, whose Step.Fold is above 0 in the search. acceptedLoss is
 // the training loss of the last point that the method had accepted by an epoch.
-func (r RangeStatus) hasStartedOver() bool {
+func (r rangeStatus) hasStartedOver() bool {
 	// most is the share of the earlier gain in loss that the new fit must have regained. A higher share would overrun
 	// the time limit by more, and a lower one would save a worse model.
 	const most = 0.7
-	if !slices.ContainsFunc(r.Tallies, func(e EpochTotals) bool { return e.Step != nil && e.Step.Fold > 0 }) {
+	if !slices.ContainsFunc(r.Tallies, func(t *parleyv1.Tally) bool { return t.Step.GetFold() > 0 }) {
 		return false
 	}
 	first := r.acceptedLoss(0)

@@ -19,7 +19,8 @@
 // The core:
 //   - machine.go has the main loop, workflow.go the components and the interface of a workflow, and context.go the
 //     state that they share.
-//   - order.go, response.go and remark.go have the messages. A response's apply method is in the file of its subject.
+//   - order.go and response.go have the output and the input, whose messages proto/parley/v1/control.proto declares.
+//     The function that applies a response is in the file of its subject.
 //   - phase.go has the phases, limits.go the timeouts, and background.go the slow tasks.
 //
 // Nodes and placement:

@@ -10,6 +10,7 @@ import (
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // validated is a job that stops early, whose holdout data has the given errors after
@@ -81,7 +82,7 @@ func TestEarlyStopDisturbed(t *testing.T) {
 func TestDivergedLater(t *testing.T) {
 	f := judged(t, []float64{5, 4, 6, 3, 2, 1, 1, 1}, func(f *fixture, epoch int) {
 		if epoch == 4 {
-			f.ended("t1", f.hosts("t1")[0], WorkerEnded{Err: param.Errorf(param.Diverged, "NaN in round 9")})
+			f.ended("t1", f.hosts("t1")[0], &parleyv1.WorkerEnd{Fault: parleyv1.FaultOf(param.Errorf(param.Diverged, "NaN in round 9"))})
 		}
 	})
 	if got, why := f.Result().Epochs, f.message("stop"); got != 2 || !strings.Contains(why, "NaN in round 9; mse was best after epoch 2") {

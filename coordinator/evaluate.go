@@ -23,6 +23,7 @@ import (
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // startEvaluation enters the phase Evaluating, and creates the work units of each dataset to evaluate. It is called
@@ -77,7 +78,7 @@ func (t *trainingWorkflow) placeUnits() {
 	}
 	// distribute sends out the units that have no trainer yet, and reports whether all units are done.
 	evaluated := t.units.distribute(t.placement.trainers(), func(list []plan.Unit) Order {
-		return Order{Evaluate: list}
+		return NewOrder(&parleyv1.Evaluate{Units: buffer.Map(list, parleyv1.UnitOf)})
 	})
 	if !evaluated && settled && !t.inTrial() && !t.validates() && !t.job.Data.Refits() {
 		// These parameters are final, so the coordinator's node may begin to write them during the evaluation.
@@ -104,8 +105,8 @@ func (t *trainingWorkflow) placeUnits() {
 	}
 }
 
-// apply records the metrics of a unit. After a transient error the unit is distributed again.
-func (e EvaluateResponse) apply(m *Machine, from *member) {
+// applyEvaluated records the metrics of a unit. After a transient error the unit is distributed again.
+func applyEvaluated(m *Machine, from *member, e EvaluateResponse) {
 	// u is nil for a late response, whose unit is done or has gone to another trainer.
 	u := m.units.findHeld(e.Unit, from.Node)
 	switch {

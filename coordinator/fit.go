@@ -21,7 +21,9 @@ import (
 	"parley/internal/feature/datastats"
 	"parley/internal/feature/fitting"
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/plan"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // fitter runs the phase Fitting, which turns the manifests of the scan into the final ones. It has up to three steps,
@@ -208,19 +210,21 @@ func (x *fitter) advance() {
 }
 
 // fitOrder returns the order to read some units that need no further input.
-func fitOrder(list []plan.Unit) Order { return Order{Fit: list} }
+func fitOrder(list []plan.Unit) Order {
+	return NewOrder(&parleyv1.Fit{Units: buffer.Map(list, parleyv1.UnitOf)})
+}
 
 // order returns the order for some units of the pass, with their inputs.
 func (f *featureFit) order(list []plan.Unit) Order {
-	o := fitOrder(list)
+	fit := &parleyv1.Fit{Units: buffer.Map(list, parleyv1.UnitOf)}
 	for _, u := range list {
 		if u.Set == plan.SetCategories {
-			o.Inputs = append(o.Inputs, f.sources)
+			fit.Results = append(fit.Results, f.sources)
 		} else if f.sample.round != nil {
-			o.Inputs = append(o.Inputs, f.sample.round)
+			fit.Results = append(fit.Results, f.sample.round)
 		}
 	}
-	return o
+	return NewOrder(fit)
 }
 
 // mergeCategories has the trainers merge the counts of categories, if they hold any, and otherwise finishes the pass.

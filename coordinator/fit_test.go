@@ -42,7 +42,7 @@ func (f *fixture) fitAll(bad ...plan.BadRow) {
 	}
 	for _, id := range f.names {
 		for _, o := range f.rules[id].inbox {
-			for _, u := range o.Fit {
+			for _, u := range unitsToFit(o) {
 				f.Step(f.now, param.NodeID(id), FitResponse{Unit: u, Fit: fit, Bad: bad})
 			}
 		}
@@ -71,7 +71,7 @@ func TestLastTrainerDiesFitting(t *testing.T) {
 	f.leave("t2")
 	f.pass(time.Minute)
 	f.join("t3", true, false)
-	if n := len(f.rules["t3"].inbox); n != 1 || len(f.rules["t3"].inbox[0].Fit) != len(f.units.list) {
+	if n := len(f.rules["t3"].inbox); n != 1 || len(unitsToFit(f.rules["t3"].inbox[0])) != len(f.units.list) {
 		t.Errorf("the one who came has %d orders", n)
 	}
 	f.leave("t3")
@@ -152,8 +152,8 @@ func TestSampleWithLargeTransform(t *testing.T) {
 		f.run(Fitting)
 		var units []int
 		for _, o := range f.sent {
-			if o.Fit != nil {
-				units = append(units, len(o.Fit))
+			if o.Message.GetFit() != nil {
+				units = append(units, len(unitsToFit(o)))
 			}
 		}
 		if slices.Sort(units); !slices.Equal(units, want) {

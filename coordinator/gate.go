@@ -13,6 +13,7 @@ package coordinator
 // second, where it has the results of the first.
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -87,7 +88,7 @@ func (t *trainingWorkflow) askToCompare() {
 	}
 	// t.model sends the orders of the phase Saving. With comparing set, the order is to compare and not to write.
 	t.model.comparing = true
-	t.model.sendOrder(t.members.find(trainers[0]))
+	t.model.ask(t.members.find(trainers[0]))
 }
 
 // repeatSaveOrder repeats the order of the phase Saving, whose node or servers have changed.
@@ -99,11 +100,16 @@ func (m *Machine) repeatSaveOrder() {
 	m.model.askToSave()
 }
 
-// compared takes the response to askToCompare, and goes on with the job. endFit has the model written, or starts the
-// second fit of data.refit.
-func (t *trainingWorkflow) compared(c *artifact.Comparison) {
+// compared takes the JSON of the comparison that askToCompare has asked for, and goes on with the job. endFit has the
+// model written, or starts the second fit of data.refit.
+func (t *trainingWorkflow) compared(text []byte) {
+	comparison := new(artifact.Comparison)
+	if err := json.Unmarshal(text, comparison); err != nil {
+		t.fail(t.errorAt(t.model.saver.Node, param.Errorf(param.Invalid, "malformed comparison: %w", err)))
+		return
+	}
 	t.model.comparing = false
-	t.model.comparison = c
+	t.model.comparison = comparison
 	t.endFit()
 }
 

@@ -10,6 +10,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // comparison is what a trainer measures: the model has an r2 of 0.8, and is no worse than the current version.
@@ -36,7 +37,7 @@ func publishing(t *testing.T, current string, overrides ...string) *fixture {
 // comparers returns the nodes that have been asked to compare the model.
 func (f *fixture) comparers() (nodes []param.NodeID) {
 	for _, o := range f.sent {
-		if o.Save != nil && o.Save.Compare {
+		if o.Message.GetSave() != nil && o.Message.GetSave().Compare {
 			nodes = append(nodes, o.To)
 		}
 	}
@@ -79,15 +80,15 @@ func TestComparisonSurvivesItsTrainer(t *testing.T) {
 func TestComparisonFails(t *testing.T) {
 	f := publishing(t, "a")
 	f.to(Saving)
-	respond := func(r SaveModelResponse) {
+	respond := func(r *parleyv1.Saved) {
 		f.rules[f.model.saver.Node].inbox = nil
 		f.Step(f.now, f.model.saver.Node, r)
 		f.route()
 	}
-	respond(SaveModelResponse{SHA256: "of an earlier order"})
-	respond(SaveModelResponse{Err: param.Errorf(param.Retryable, "the store is away")})
+	respond(&parleyv1.Saved{Sha256: "of an earlier order"})
+	respond(&parleyv1.Saved{Fault: parleyv1.FaultOf(param.Errorf(param.Retryable, "the store is away"))})
 	f.run(Saving)
-	respond(SaveModelResponse{Err: param.Errorf(param.Corrupt, "a file has changed")})
+	respond(&parleyv1.Saved{Fault: parleyv1.FaultOf(param.Errorf(param.Corrupt, "a file has changed"))})
 	f.failedWithCheckpoint("measure the model for run.publish", "a file has changed")
 }
 

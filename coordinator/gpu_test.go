@@ -8,6 +8,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // startOnGPUs returns a job for a GPU with a server, and with trainers that have so many GPUs. Other jobs take taken.
@@ -50,13 +51,16 @@ func TestCheckpointEndsARoundOfSteps(t *testing.T) {
 	f.run(Training)
 	f.settle()
 	w := f.workers.all[0]
-	f.Step(f.now, w.node, NodeProgress{Workers: []WorkerStatus{{Worker: 0, Term: w.term, Round: 9}}})
+	f.Step(f.now, w.node, &parleyv1.JobProgress{Workers: []*parleyv1.WorkerStatus{{Worker: 0, Term: w.term, Round: 9}}})
 	f.pass(11 * time.Second)
 	running := f.checkpoints.running
 	if running == nil || running.Version != 10 {
 		t.Fatalf("the checkpoint is %+v, want one after the step in progress", running)
 	}
-	if !slices.ContainsFunc(f.sent, func(o Order) bool { return len(o.Release) == 1 && o.Release[0].Until == 10 }) {
+	if !slices.ContainsFunc(f.sent, func(o Order) bool {
+		released := o.Message.GetRelease().GetWorkers()
+		return len(released) == 1 && released[0].Until == 10
+	}) {
 		t.Error("the worker is not told to end its round there")
 	}
 }
@@ -68,11 +72,11 @@ func TestDefaultCheckpointAwaitsTheEndOfARound(t *testing.T) {
 		f.settle()
 		w := f.workers.all[0]
 		for tick := range uint64(31) {
-			status := WorkerStatus{Term: w.term, Round: step, RoundEnd: 8, NextRoundEnd: 12, Ticks: tick}
-			f.Step(f.now, w.node, NodeProgress{Workers: []WorkerStatus{status}})
+			status := &parleyv1.WorkerStatus{Term: w.term, Round: step, RoundEnd: 8, NextRoundEnd: 12, Ticks: tick}
+			f.Step(f.now, w.node, &parleyv1.JobProgress{Workers: []*parleyv1.WorkerStatus{status}})
 			f.pass(time.Second)
 		}
-		releases := func(o Order) bool { return len(o.Release) > 0 }
+		releases := func(o Order) bool { return o.Message.GetRelease() != nil }
 		if running := f.checkpoints.running; running == nil || running.Version != want || slices.ContainsFunc(f.sent, releases) {
 			t.Fatalf("in step %d the checkpoint is %+v, want version %d without a release", step, running, want)
 		}

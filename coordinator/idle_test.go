@@ -3,6 +3,8 @@ package coordinator
 import (
 	"testing"
 	"time"
+
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // TestCalm: heartbeats and ticks of a job to which nothing happens do not have it look at all nodes again. It does so once
@@ -15,7 +17,7 @@ func TestCalm(t *testing.T) {
 	tried := f.lastAdvance
 	for range 9 {
 		f.now = f.now.Add(idleAdvanceEvery / 10)
-		f.Step(f.now, "t1", NodeProgress{})
+		f.Step(f.now, "t1", &parleyv1.JobProgress{})
 		f.Tick(f.now)
 	}
 	if f.lastAdvance != tried {

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // keptCopy is a copy of all ranges that is not known to be lost. Its zero value stands for none.
@@ -30,9 +31,8 @@ func (c Checkpoint) InMemory() bool { return c.Dir == "" }
 // orders in sequence, so the copy precedes the fences that begin the next epoch.
 func (b *checkpointer) keep(v param.Version) {
 	b.kept = keptCopy{version: v, servers: slices.Clone(b.ranges.servers), replicas: b.ranges.replicaStates()}
-	order := SnapshotOrder{Checkpoint: Checkpoint{Version: v}}
 	for _, node := range b.ranges.nodes() {
-		b.send(node, Order{Snapshot: &order, Ranges: b.ranges.of(node)})
+		b.send(node, &parleyv1.Snapshot{Name: &parleyv1.CheckpointName{Version: v}, Ranges: b.ranges.of(node)})
 	}
 }
 

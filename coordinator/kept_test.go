@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // TestKeptCopy: the job returns to its best epoch without training, unless it knows that the copy is gone.
@@ -20,7 +21,7 @@ func TestKeptCopy(t *testing.T) {
 		"a server is lost":  {func(f *fixture) { f.leave("s2") }, false},
 		"a server has no memory": {func(f *fixture) {
 			kept := Checkpoint{Version: f.checkpoints.kept.version}
-			f.Step(f.now, "s1", SnapshotResponse{Checkpoint: kept, Err: param.Errorf(param.Full, "no memory")})
+			f.Step(f.now, "s1", &parleyv1.Snapped{Name: kept.name(), Fault: parleyv1.FaultOf(param.Errorf(param.Full, "no memory"))})
 		}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -32,8 +33,8 @@ func TestKeptCopy(t *testing.T) {
 			}, "run.checkpoint=off")
 			var kept []int
 			for _, o := range f.sent {
-				if o.To == "s1" && o.Snapshot != nil {
-					kept = append(kept, int(param.Round(o.Snapshot.Version)/f.Plan().PerEpoch))
+				if o.To == "s1" && o.Message.GetSnapshot() != nil {
+					kept = append(kept, int(param.Round(o.Message.GetSnapshot().Name.Version)/f.Plan().PerEpoch))
 				}
 			}
 			if !slices.Equal(kept, []int{1, 3}) || f.Result().Epochs != 3 || (f.ranges.from != nil) != c.restores {
@@ -53,7 +54,7 @@ func TestKeptCopyDropped(t *testing.T) {
 		f.finish()
 	}
 	f.run(Recovering)
-	f.Step(f.now, "s1", CreateRangesResponse{f.ranges.era, param.Errorf(param.Full, "no memory")})
+	f.Step(f.now, "s1", &parleyv1.Created{Era: f.ranges.era, Fault: parleyv1.FaultOf(param.Errorf(param.Full, "no memory"))})
 	f.route()
 	f.done()
 	if f.Result().Epochs != 1 || f.ranges.from != nil {

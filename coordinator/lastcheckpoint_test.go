@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // failedWithCheckpoint is failed for a job that first keeps its last round.
@@ -22,7 +23,7 @@ func (f *fixture) failedWithCheckpoint(words ...string) {
 func outOfMemoryInEvaluation(t *testing.T) *fixture {
 	f := at(t, Evaluating)
 	for range 2 { // each heartbeat repeats it
-		f.Step(f.now, "t1", NodeProgress{Err: param.Errorf(param.Full, "out of memory")})
+		f.Step(f.now, "t1", &parleyv1.JobProgress{Fault: parleyv1.FaultOf(param.Errorf(param.Full, "out of memory"))})
 	}
 	f.route()
 	return f
@@ -44,7 +45,7 @@ func TestLastCheckpointFails(t *testing.T) {
 	after := func(failures int) *fixture {
 		f := outOfMemoryInEvaluation(t)
 		for range failures {
-			f.snapped(func(s *SnapshotResponse) { s.Err = errFlaky })
+			f.snapped(func(s *parleyv1.Snapped) { s.Fault = parleyv1.FaultOf(errFlaky) })
 			f.pass(time.Second)
 		}
 		return f

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // TestLongRoundPausesTimeouts: nothing times out while a node computes, and the timeouts run again afterwards.
@@ -31,7 +32,7 @@ func TestLongRoundPausesTimeouts(t *testing.T) {
 			f.tell(99) // all workers wait
 			begin(f)
 			for range 240 {
-				f.Step(f.now, "s2", NodeProgress{Computing: true})
+				f.Step(f.now, "s2", &parleyv1.JobProgress{Computing: true})
 				f.pass(250 * time.Millisecond)
 			}
 			if slices.Contains(f.kinds(), "failure") {

@@ -13,11 +13,12 @@ import (
 	"math"
 
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // runningLoss is the mean progressive loss of the current epoch, or of the one that has just ended.
-func (r RangeStatus) runningLoss() float64 {
-	var before EpochTotals
+func (r rangeStatus) runningLoss() float64 {
+	before := new(parleyv1.Tally)
 	// If rows have been counted since the last epoch ended, a new one is in progress. Otherwise the last epoch is used,
 	// which begins at the entry before its own.
 	if n := len(r.Tallies); n > 0 && r.Tallies[n-1].Rows < r.Rows {
@@ -32,7 +33,7 @@ func (r RangeStatus) runningLoss() float64 {
 }
 
 // lastLoss is the mean loss of the last epoch that has ended, 0 before.
-func (r RangeStatus) lastLoss() float64 {
+func (r rangeStatus) lastLoss() float64 {
 	if len(r.Tallies) == 0 {
 		return 0
 	}
@@ -40,8 +41,8 @@ func (r RangeStatus) lastLoss() float64 {
 }
 
 // epoch returns the number of rows and the mean loss of the completed epoch i, counting from 0.
-func (r RangeStatus) epoch(i int) (rows int64, loss float64) {
-	var before EpochTotals
+func (r rangeStatus) epoch(i int) (rows int64, loss float64) {
+	before := new(parleyv1.Tally)
 	if i > 0 {
 		before = r.Tallies[i-1]
 	}
@@ -49,31 +50,10 @@ func (r RangeStatus) epoch(i int) (rows int64, loss float64) {
 	return rows, (r.Tallies[i].Loss - before.Loss) / float64(max(1, rows))
 }
 
-// Step is the outcome of one pass of a full-batch method, as in ps.Step.
-type Step struct {
-	// Accepted says that the epoch's loss is that of a point which the method has accepted.
-	Accepted bool
-	// Fold is the validation fold that the pass has held out while the L2 strength is searched, counting from 1. It is
-	// 0 for a pass over all rows.
-	Fold int
-	// Weight is the total weight of the rows that such a pass has trained on.
-	Weight float64
-	// Done is the method's own estimate of the share of its work that is done, or 0 if it has none.
-	Done float64
-	// Excess is the convergence measure divided by its threshold. It is 0 if the step was not accepted, or the method
-	// has no threshold.
-	Excess float64
-	// Validation is a JSON object with the metrics of each set of validation rows, or "".
-	Validation string
-	// Outcome says whether the method was asked to finish early, or has not converged. It is set only in the last
-	// epoch.
-	param.Outcome
-}
-
 // acceptedLoss returns the mean loss to report for an epoch, counting from 0. A full-batch method also spends epochs on
 // rejected steps, Hessian products and validation folds, so for it this is the loss of the last step that it had
 // accepted by then.
-func (r RangeStatus) acceptedLoss(epoch int) float64 {
+func (r rangeStatus) acceptedLoss(epoch int) float64 {
 	for epoch > 0 && r.Tallies[epoch].Step != nil && !r.Tallies[epoch].Step.Accepted && r.Tallies[epoch-1].Step != nil {
 		epoch--
 	}
@@ -87,7 +67,7 @@ func (r RangeStatus) acceptedLoss(epoch int) float64 {
 
 // lastStep returns the Step of the last epoch that has ended. It is nil before there is one, and if the method reports
 // no steps.
-func (r RangeStatus) lastStep() *Step {
+func (r rangeStatus) lastStep() *parleyv1.Step {
 	if len(r.Tallies) == 0 {
 		return nil
 	}
@@ -95,9 +75,9 @@ func (r RangeStatus) lastStep() *Step {
 }
 
 // outcome returns what the method has said about its result, if anything.
-func (r RangeStatus) outcome() param.Outcome {
+func (r rangeStatus) outcome() param.Outcome {
 	if s := r.lastStep(); s != nil {
-		return s.Outcome
+		return param.Outcome{Cut: s.Cut, NotConverged: s.NotConverged}
 	}
 	return param.Outcome{}
 }

@@ -19,6 +19,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/job/kind"
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // Machine runs one job from submission to completion. The package comment lists its inputs and outputs. It handles
@@ -97,20 +98,19 @@ func (m *Machine) Step(now time.Time, node param.NodeID, a Response) {
 		return
 	}
 	// An inventory lists the ranges and workers that a node still has, which is what the takeover waits for.
-	if _, held := a.(NodeInventory); m.takeover != nil && !held {
+	if _, held := a.(*parleyv1.Holding); m.takeover != nil && !held {
 		m.takeover.deferred = append(m.takeover.deferred, func() { m.Step(m.now, node, a) })
 		return
 	}
-	// Each type of response passes itself to the component that it concerns.
-	a.apply(m, from)
+	apply(m, from, a)
 	// Heartbeats are the most frequent input. For an idle job they run no steps, and leave that to Tick.
-	if _, heartbeat := a.(NodeProgress); heartbeat && m.isIdle() {
+	if _, heartbeat := a.(*parleyv1.JobProgress); heartbeat && m.isIdle() {
 		// A new version begins a new wait, whose duration the status shows.
 		m.wait.begin(m.ranges.version(), now)
 		return
 	}
 	// Nothing can follow from a fence while other servers have yet to respond to it.
-	if f, is := a.(FenceResponse); is && f.Err == nil && m.isIdle() && m.workers.awaits(f.Fences) {
+	if f, is := a.(*parleyv1.Fenced); is && f.Fault == nil && m.isIdle() && m.workers.awaits(f.Fences) {
 		return
 	}
 	m.advance()

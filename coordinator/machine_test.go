@@ -8,9 +8,12 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 var phases = []Phase{Scanning, Preparing, Training, Evaluating, Saving}
@@ -66,9 +69,9 @@ func TestTrainerDies(t *testing.T) {
 				terms := f.rules[param.NodeID(victim)].terms
 				f.leave(victim)
 				for w, term := range terms { // too late
-					f.Step(f.now, param.NodeID(victim), WorkerEnded{Worker: w, Term: term, Round: f.Plan().Rounds})
+					f.Step(f.now, param.NodeID(victim), &parleyv1.WorkerEnd{Worker: w, Term: term, Round: f.Plan().Rounds})
 				}
-				f.Step(f.now, param.NodeID(victim), PrepareResponse{errFlaky})
+				f.Step(f.now, param.NodeID(victim), &parleyv1.Prepared{Fault: parleyv1.FaultOf(errFlaky)})
 				f.Step(f.now, param.NodeID(victim), ScanResponse{Err: errFlaky})
 				f.Step(f.now, param.NodeID(victim), EvaluateResponse{Unit: plan.Unit{Set: plan.SetTrain, Term: 1}, Err: errFlaky})
 				if p == Training {
@@ -241,7 +244,7 @@ func TestStop(t *testing.T) {
 				t.Errorf("phase %s, error %v", f.Phase(), err)
 			}
 			for name, n := range f.rules {
-				if last := n.inbox[len(n.inbox)-1]; last.End == nil {
+				if last := n.inbox[len(n.inbox)-1]; last.Message.GetEnd() == nil {
 					t.Errorf("node %s was not told: %+v", name, last)
 				}
 			}
@@ -292,7 +295,7 @@ func TestJoinerCannotRead(t *testing.T) {
 	unreadable := param.Errorf(param.Invalid, "no such file")
 	f := at(t, Training)
 	f.join("t3", true, false)
-	f.Step(f.now, "t3", PrepareResponse{unreadable})
+	f.Step(f.now, "t3", &parleyv1.Prepared{Fault: parleyv1.FaultOf(unreadable)})
 	f.route()
 	f.leave("t1")
 	f.settle()
@@ -303,7 +306,7 @@ func TestJoinerCannotRead(t *testing.T) {
 	f = at(t, Preparing)
 	for f.one("s1") || f.one("s2") {
 	}
-	f.Step(f.now, "t2", PrepareResponse{unreadable})
+	f.Step(f.now, "t2", &parleyv1.Prepared{Fault: parleyv1.FaultOf(unreadable)})
 	f.failed("t2", "no such file")
 	if !f.FailedOnInput() {
 		t.Error("it is a fault of the input")
@@ -363,7 +366,7 @@ func TestFenceFirst(t *testing.T) {
 	f.leave(string(victim))
 	survivor := f.workers.all[0].target
 	fence := func(server param.NodeID, term param.Term, next param.Round) {
-		f.Step(f.now, server, FenceResponse{[]Fence{{Worker: 0, Term: term, Next: next}}, nil})
+		f.Step(f.now, server, &parleyv1.Fenced{Fences: []*parleyv1.Fence{{Worker: 0, Term: term, Next: next}}})
 		f.route()
 	}
 	fence("s1", term, 3)   // of the term before
@@ -376,8 +379,8 @@ func TestFenceFirst(t *testing.T) {
 	}
 	fence("s2", term+1, 2)
 	inbox := f.rules[survivor].inbox
-	want := Assignment{Worker: 0, Term: term + 1, Round: 2, Until: f.training().stopping.target()}
-	if len(inbox) != 1 || len(inbox[0].Assign) != 1 || inbox[0].Assign[0] != want {
+	want := &parleyv1.Assign{Workers: []*parleyv1.Assignment{{Worker: 0, Term: term + 1, Round: 2, Until: f.training().stopping.target()}}}
+	if len(inbox) != 1 || !proto.Equal(inbox[0].Message.GetAssign(), want) {
 		t.Fatalf("orders %+v, want %+v", inbox, want)
 	}
 	f.done()
@@ -387,7 +390,7 @@ func TestFenceFirst(t *testing.T) {
 func TestLateEnd(t *testing.T) {
 	f := at(t, Training)
 	w := f.workers.all[0]
-	for _, e := range []WorkerEnded{{Released: true}, {Err: param.Errorf(param.Invalid, "late")}, {Round: f.Plan().Rounds}} {
+	for _, e := range []*parleyv1.WorkerEnd{{Released: true}, {Fault: parleyv1.FaultOf(param.Errorf(param.Invalid, "late"))}, {Round: f.Plan().Rounds}} {
 		e.Term = w.term - 1
 		f.Step(f.now, w.node, e)
 	}
@@ -403,7 +406,7 @@ func TestFenceFails(t *testing.T) {
 	for range testLimits.Tries {
 		f.run(Training)
 		f.leave("t1")
-		f.Step(f.now, "s1", FenceResponse{nil, param.Errorf(param.NotOwner, "no ranges of the job")})
+		f.Step(f.now, "s1", &parleyv1.Fenced{Fences: nil, Fault: parleyv1.FaultOf(param.Errorf(param.NotOwner, "no ranges of the job"))})
 		f.join("t1", true, false)
 	}
 	f.failed("s1", "no ranges")
@@ -414,7 +417,7 @@ func TestFenceFails(t *testing.T) {
 func TestWorkerFails(t *testing.T) {
 	fail := func(f *fixture, round param.Round, err error) {
 		f.settle()
-		f.ended(f.workers.all[1].node, 1, WorkerEnded{Round: round, Err: err})
+		f.ended(f.workers.all[1].node, 1, &parleyv1.WorkerEnd{Round: round, Fault: parleyv1.FaultOf(err)})
 	}
 	t.Run("once", func(t *testing.T) {
 		f := at(t, Training)
@@ -541,7 +544,7 @@ func TestStall(t *testing.T) {
 // tell sends heartbeats of all workers: all wait but the one.
 func (f *fixture) tell(slow param.Worker) {
 	for _, w := range f.workers.all {
-		f.Step(f.now, w.node, NodeProgress{Workers: []WorkerStatus{{Worker: w.id, Term: w.term, Round: 1, Waiting: w.id != slow}}})
+		f.Step(f.now, w.node, &parleyv1.JobProgress{Workers: []*parleyv1.WorkerStatus{{Worker: w.id, Term: w.term, Round: 1, Waiting: w.id != slow}}})
 	}
 	f.route()
 }
@@ -562,7 +565,7 @@ func TestAvoidingRests(t *testing.T) {
 	for w := range param.Worker(6) {
 		f := start(t, parse(t, "run.workers=6"), 1, 3)
 		f.to(Training)
-		f.ended(f.workers.all[w].node, w, WorkerEnded{Round: 1, Err: errFlaky})
+		f.ended(f.workers.all[w].node, w, &parleyv1.WorkerEnd{Round: 1, Fault: parleyv1.FaultOf(errFlaky)})
 		f.settle()
 		before := len(f.events)
 		f.pass(15 * time.Second) // they are not stalled yet
@@ -576,7 +579,7 @@ func TestAvoidingRests(t *testing.T) {
 
 func TestRowsMustMatch(t *testing.T) {
 	f := at(t, Evaluating)
-	f.Step(f.now, f.ranges.servers[0], NodeProgress{Ranges: []RangeStatus{{Range: 0, Version: param.Version(f.Plan().Rounds), Rows: 1}}})
+	f.Step(f.now, f.ranges.servers[0], &parleyv1.JobProgress{Ranges: []*parleyv1.RangeStatus{{Range: 0, Version: param.Version(f.Plan().Rounds), Rows: 1}}})
 	for f.one("t1") || f.one("t2") {
 	}
 	for range 2 {
@@ -586,7 +589,7 @@ func TestRowsMustMatch(t *testing.T) {
 		t.Fatal("done")
 	}
 	other := f.ranges.servers[1]
-	f.Step(f.now, other, NodeProgress{Ranges: []RangeStatus{{Range: 1, Version: param.Version(f.Plan().Rounds), Rows: 1}}})
+	f.Step(f.now, other, &parleyv1.JobProgress{Ranges: []*parleyv1.RangeStatus{{Range: 1, Version: param.Version(f.Plan().Rounds), Rows: 1}}})
 	f.failed("counted 1 rows")
 }
 
@@ -603,9 +606,9 @@ func TestDivergedAtTheEnd(t *testing.T) {
 
 func TestSaveFails(t *testing.T) {
 	f := at(t, Saving)
-	f.Step(f.now, "t1", SaveModelResponse{}) // who asked you?
+	f.Step(f.now, "t1", &parleyv1.Saved{}) // who asked you?
 	f.rules[f.ranges.servers[0]].inbox = nil
-	f.Step(f.now, f.ranges.servers[0], SaveModelResponse{Err: errFlaky})
+	f.Step(f.now, f.ranges.servers[0], &parleyv1.Saved{Fault: parleyv1.FaultOf(errFlaky)})
 	f.failedWithCheckpoint("write the model", errFlaky.Error())
 }
 
@@ -615,7 +618,7 @@ func TestSaveLosesPart(t *testing.T) {
 	f.model.trainers = []string{"t1:1"}
 	lose := func() {
 		f.rules[f.model.saver.Node].inbox = nil
-		f.Step(f.now, f.model.saver.Node, SaveModelResponse{Err: param.Errorf(param.NotOwner, "no part")})
+		f.Step(f.now, f.model.saver.Node, &parleyv1.Saved{Fault: parleyv1.FaultOf(param.Errorf(param.NotOwner, "no part"))})
 		f.route()
 	}
 	for range f.limits.Tries {
@@ -638,7 +641,7 @@ func TestSavesAtHome(t *testing.T) {
 	f.Join(f.now, home)
 	f.to(Saving)
 	asked := func(n param.NodeID) bool {
-		return slices.ContainsFunc(f.rules[n].inbox, func(o Order) bool { return o.Save != nil })
+		return slices.ContainsFunc(f.rules[n].inbox, func(o Order) bool { return o.Message.GetSave() != nil })
 	}
 	if at, _ := f.wait.waitsFor(f.takeover); !asked("c") || at != "c" {
 		t.Fatalf("the node of the coordinator was not asked; the job waits for %s", at)
@@ -647,8 +650,8 @@ func TestSavesAtHome(t *testing.T) {
 	if first := f.ranges.servers[0]; !asked(first) {
 		t.Fatalf("%s was not asked", first)
 	}
-	f.Step(f.now, "c", SaveModelResponse{SHA256: "late"})
-	f.Step(f.now, f.ranges.servers[0], SaveModelResponse{SHA256: "abc"})
+	f.Step(f.now, "c", &parleyv1.Saved{Sha256: "late"})
+	f.Step(f.now, f.ranges.servers[0], &parleyv1.Saved{Sha256: "abc"})
 	if f.Phase() != Done || f.ModelAt() != string(f.ranges.servers[0])+":1" {
 		t.Errorf("%s, model at %q", f.Phase(), f.ModelAt())
 	}
@@ -668,12 +671,12 @@ func TestMalformed(t *testing.T) {
 			}
 		}
 		for _, node := range []param.NodeID{"s1", "t1", "", "nobody"} {
-			f.Step(f.now, node, NodeProgress{Workers: []WorkerStatus{{Worker: math.MaxUint32}}, Ranges: []RangeStatus{{Range: math.MaxUint32}, {Range: 99}}})
-			f.Step(f.now, node, FenceResponse{[]Fence{{Worker: math.MaxUint32, Term: 1}, {Worker: 3, Term: 99}}, nil})
-			f.Step(f.now, node, WorkerEnded{Worker: math.MaxUint32})
-			f.Step(f.now, node, WorkerEnded{Worker: 1, Term: 99})
+			f.Step(f.now, node, &parleyv1.JobProgress{Workers: []*parleyv1.WorkerStatus{{Worker: math.MaxUint32}}, Ranges: []*parleyv1.RangeStatus{{Range: math.MaxUint32}, {Range: 99}}})
+			f.Step(f.now, node, &parleyv1.Fenced{Fences: []*parleyv1.Fence{{Worker: math.MaxUint32, Term: 1}, {Worker: 3, Term: 99}}})
+			f.Step(f.now, node, &parleyv1.WorkerEnd{Worker: math.MaxUint32})
+			f.Step(f.now, node, &parleyv1.WorkerEnd{Worker: 1, Term: 99})
 			f.Step(f.now, node, EvaluateResponse{Unit: plan.Unit{Set: "x", Number: -1}})
-			f.Step(f.now, node, WorkerRejected{math.MaxUint32, 1, ""})
+			f.Step(f.now, node, &parleyv1.Refused{Worker: math.MaxUint32, Term: 1, Message: ""})
 			f.Join(f.now, Member{Node: "s1", Trainer: true})
 			f.Leave(f.now, "nobody", "")
 			f.Tick(f.now)
@@ -707,11 +710,11 @@ func TestWaitsSinceTheVersion(t *testing.T) {
 	last := param.Worker(0)
 	tell := func(version param.Version) {
 		f.now = f.now.Add(700 * time.Millisecond)
-		var ranges []RangeStatus
+		var ranges []*parleyv1.RangeStatus
 		for _, r := range f.ranges.of("s1") {
-			ranges = append(ranges, RangeStatus{Range: r, Era: f.ranges.era, Version: version, Missing: []param.Worker{last}})
+			ranges = append(ranges, &parleyv1.RangeStatus{Range: r, Era: f.ranges.era, Version: version, Missing: []param.Worker{last}})
 		}
-		f.Step(f.now, "s1", NodeProgress{Ranges: ranges})
+		f.Step(f.now, "s1", &parleyv1.JobProgress{Ranges: ranges})
 	}
 	for version := range param.Version(5) {
 		tell(version + 1)
@@ -735,7 +738,7 @@ func TestTellsOfBusyStores(t *testing.T) {
 		store string
 		want  bool
 	}{{f.workers.all[0].node, "busy", true}, {f.workers.all[0].node, "", false}, {"s1", "busy", false}} {
-		f.Step(f.now, c.node, NodeProgress{Store: c.store})
+		f.SetStoreWait(c.node, c.store)
 		if s := f.Status(f.now); strings.HasSuffix(s.Why, ", and waits for the store: busy") != c.want {
 			t.Errorf("%+v: %q waits for %q", c, s.Owner, s.Why)
 		}

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,12 +10,16 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+	"google.golang.org/protobuf/proto"
 
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/process/panics"
 	"parley/method"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -67,7 +72,7 @@ type fixture struct {
 	stuck    error                  // what moves of ranges meet
 	unkept   error                  // what copies of the best epoch meet
 	scoreOf  func(param.Version) float64
-	commits  []CommitCheckpointOrder
+	commits  []Order
 	sent     []Order // all orders, for transcripts
 }
 
@@ -98,6 +103,24 @@ func start(t testing.TB, j *job.Job, servers, trainers int) *fixture {
 		f.join(fmt.Sprintf("t%d", i+1), true, false)
 	}
 	return f
+}
+
+// Step is that of the Machine, and checks that the machine never changes a message.
+func (f *fixture) Step(now time.Time, node param.NodeID, r Response) {
+	if message, is := r.(proto.Message); is {
+		f.watch(message)
+	}
+	f.Machine.Step(now, node, r)
+}
+
+// watch fails the test if a message has changed by its end.
+func (f *fixture) watch(message proto.Message) {
+	before := proto.Clone(message)
+	f.t.Cleanup(func() {
+		if !proto.Equal(message, before) {
+			f.t.Errorf("the machine has changed a %T from %v to %v", message, before, message)
+		}
+	})
 }
 
 func (f *fixture) training() *trainingWorkflow { return f.flow.(*trainingWorkflow) }
@@ -131,6 +154,7 @@ func (f *fixture) route() {
 	orders, events := f.TakeOutput()
 	f.events, f.sent = append(f.events, events...), append(f.sent, orders...)
 	for _, o := range orders {
+		f.watch(o.Message)
 		if n := f.rules[o.To]; n != nil {
 			n.inbox = append(n.inbox, o)
 		}
@@ -151,68 +175,88 @@ func (f *fixture) one(id param.NodeID) bool {
 	}
 	o := n.inbox[0]
 	n.inbox = n.inbox[1:]
-	switch {
-	case o.Scan != nil:
+	switch m := o.Message.Content().(type) {
+	case *parleyv1.Scan:
 		f.Step(f.now, id, ScanResponse{Train: f.manifest})
-	case o.Prepare != nil:
-		f.Step(f.now, id, PrepareResponse{nil})
-	case o.Create != nil:
-		f.Step(f.now, id, CreateRangesResponse{o.Create.Era, nil})
-	case o.Probe != nil:
+	case *parleyv1.Prepare:
+		f.Step(f.now, id, &parleyv1.Prepared{})
+	case *parleyv1.Create:
+		f.Step(f.now, id, &parleyv1.Created{Era: m.Era})
+	case *parleyv1.Probe:
 		f.Step(f.now, id, ProbeStorageResponse{Found: f.found, Err: f.blind[id]})
-	case o.Recall != nil && o.Recall.From == nil:
-		f.Step(f.now, id, RecallResponse{Found: f.found})
-	case o.Recall != nil:
-		f.Step(f.now, id, f.fitted[o.Recall.File])
-	case o.Route != nil:
+	case *parleyv1.Recall:
+		if m.From == nil {
+			f.Step(f.now, id, RecallResponse{Found: f.found})
+		} else {
+			f.Step(f.now, id, f.fitted[m.File])
+		}
+	case *parleyv1.Route:
 		for w, term := range n.terms {
-			if term < o.Route.Floor {
+			if term < m.Floor {
 				delete(n.terms, w)
 			}
 		}
-		n.routes = o.Route.Servers
-	case o.Yield != nil:
-		f.Step(f.now, id, MoveRangeResponse{o.Yield.Range, f.stuck})
-	case o.Snapshot != nil && o.Snapshot.InMemory():
-		f.Step(f.now, id, SnapshotResponse{Checkpoint: o.Snapshot.Checkpoint, Err: f.unkept})
-	case o.Snapshot != nil:
-		n.snapshots = append(n.snapshots, o.Snapshot.Checkpoint)
-	case o.Commit != nil:
-		f.commits = append(f.commits, *o.Commit)
-		f.Step(f.now, id, CommitCheckpointResponse{Checkpoint: o.Commit.Checkpoint})
-	case o.Fence != nil:
-		fences := slices.Clone(o.Fence)
-		for i := range fences {
-			fences[i].Next = param.Round(f.ranges.version())
+		n.routes = m.Ranges
+	case *parleyv1.Yield:
+		f.Step(f.now, id, &parleyv1.Yielded{Range: m.Range, Fault: parleyv1.FaultOf(f.stuck)})
+	case *parleyv1.Snapshot:
+		if c := CheckpointNamed(m.Name); c.InMemory() {
+			f.Step(f.now, id, &parleyv1.Snapped{Name: m.Name, Fault: parleyv1.FaultOf(f.unkept)})
+		} else {
+			n.snapshots = append(n.snapshots, c)
 		}
-		f.Step(f.now, id, FenceResponse{Fences: fences})
-	case o.Assign != nil:
-		for _, a := range o.Assign {
+	case *parleyv1.Commit:
+		f.commits = append(f.commits, o)
+		f.Step(f.now, id, &parleyv1.Committed{Name: m.Name})
+	case *parleyv1.FenceOrder:
+		f.Step(f.now, id, &parleyv1.Fenced{Fences: fencedAt(o, param.Round(f.ranges.version()))})
+	case *parleyv1.Assign:
+		for _, a := range m.Workers {
 			n.terms[a.Worker], n.begun[a.Worker] = a.Term, a.Round
 		}
-	case o.Release != nil:
-		for _, a := range o.Release {
+	case *parleyv1.Release:
+		for _, a := range m.Workers {
 			if a.Until == 0 { // otherwise it goes on until the test lets it finish
-				f.ended(id, a.Worker, WorkerEnded{Released: true})
+				f.ended(id, a.Worker, &parleyv1.WorkerEnd{Released: true})
 			}
 		}
-	case o.Evaluate != nil:
-		for _, u := range o.Evaluate {
+	case *parleyv1.Evaluate:
+		for _, u := range unitsToEvaluate(o) {
 			s := metric.NewSummary(1)
 			if f.scoreOf != nil && u.Number == 0 {
 				s = summary(u, f.scoreOf(param.Version(f.training().stopping.target())))
 			}
 			f.Step(f.now, id, EvaluateResponse{Unit: u, Summary: s})
 		}
-	case o.Poll:
+	case *parleyv1.Poll:
 		f.complete(id)
-	case o.Save != nil && o.Save.Compare:
-		f.Step(f.now, id, SaveModelResponse{Comparison: f.comparison()})
-	case o.Save != nil && !o.Save.Ahead:
-		f.Step(f.now, id, SaveModelResponse{SHA256: "abc"})
+	case *parleyv1.Save:
+		if m.Compare {
+			f.Step(f.now, id, &parleyv1.Saved{Comparison: panics.Must(json.Marshal(f.comparison()))})
+		} else if !m.Ahead {
+			f.Step(f.now, id, &parleyv1.Saved{Sha256: "abc"})
+		}
 	}
 	f.route()
 	return true
+}
+
+// unitsToEvaluate returns the units of an order to evaluate.
+func unitsToEvaluate(o Order) []plan.Unit {
+	return buffer.Map(o.Message.GetEvaluate().GetUnits(), (*parleyv1.Unit).Value)
+}
+
+// unitsToFit returns the units of an order Fit.
+func unitsToFit(o Order) []plan.Unit {
+	return buffer.Map(o.Message.GetFit().GetUnits(), (*parleyv1.Unit).Value)
+}
+
+// fencedAt returns the fences of an order, for a server that needs the round next.
+func fencedAt(o Order, next param.Round) (fences []*parleyv1.Fence) {
+	for _, x := range o.Message.GetFence().GetFences() {
+		fences = append(fences, &parleyv1.Fence{Worker: x.Worker, Term: x.Term, Next: next})
+	}
+	return fences
 }
 
 // run answers until nobody has anything to do, or the phase is reached.
@@ -244,7 +288,7 @@ func (f *fixture) settle() {
 }
 
 // ended tells that a worker has left its node under the term it had there.
-func (f *fixture) ended(id param.NodeID, w param.Worker, e WorkerEnded) {
+func (f *fixture) ended(id param.NodeID, w param.Worker, e *parleyv1.WorkerEnd) {
 	n := f.rules[id]
 	e.Worker, e.Term = w, n.terms[w]
 	delete(n.terms, w)
@@ -258,7 +302,7 @@ func (f *fixture) finish() {
 		if n := f.rules[id]; n != nil {
 			for w := range param.Worker(len(f.workers.all)) {
 				if n.terms[w] > 0 {
-					f.ended(id, w, WorkerEnded{Round: f.training().stopping.target()})
+					f.ended(id, w, &parleyv1.WorkerEnd{Round: f.training().stopping.target()})
 				}
 			}
 		}
@@ -267,11 +311,11 @@ func (f *fixture) finish() {
 
 // complete is a server's status at the end of training.
 func (f *fixture) complete(id param.NodeID) {
-	var ranges []RangeStatus
+	var ranges []*parleyv1.RangeStatus
 	for _, r := range f.ranges.of(id) {
-		ranges = append(ranges, RangeStatus{Range: r, Era: f.ranges.era, Version: param.Version(f.training().nextHalt()), Rows: f.Plan().TrainRows * int64(f.training().stopping.epochs())})
+		ranges = append(ranges, &parleyv1.RangeStatus{Range: r, Era: f.ranges.era, Version: param.Version(f.training().nextHalt()), Rows: f.Plan().TrainRows * int64(f.training().stopping.epochs())})
 	}
-	f.Step(f.now, id, NodeProgress{Ranges: ranges})
+	f.Step(f.now, id, &parleyv1.JobProgress{Ranges: ranges})
 }
 
 // hosts returns the workers on a node, as the node has been told.

@@ -3,7 +3,7 @@ package coordinator
 // This file has the list of a job's live nodes, with what the job knows of each. join.go adds and removes them.
 //
 // The embedded Member (order.go) is what the driver says of a node: its name, its address (Bind), its roles and its
-// cores. A role alone gives a node no work. A trainer must first open the job's data, on a PrepareOrder, and in a job
+// cores. A role alone gives a node no work. A trainer must first open the job's data, on an order Prepare, and in a job
 // with checkpoints a server must first pass a probe of their location.
 
 import (
@@ -46,8 +46,8 @@ type member struct {
 type trainerState int
 
 const (
-	unasked  trainerState = iota // it has had no PrepareOrder, or needs another
-	asked                        // a PrepareOrder is pending
+	unasked  trainerState = iota // it has had no order Prepare, or needs another
+	asked                        // an order Prepare is pending
 	prepared                     // it can host workers
 	excluded                     // it cannot read the data
 )

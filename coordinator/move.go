@@ -1,7 +1,7 @@
 package coordinator
 
 // This file moves a range from one server to another, while the job trains (docs/adr/0013-moving-ranges.md). The old
-// server gets a MoveRangeOrder, and hands the range over itself. If the range is replicated, the new server then makes
+// server gets an order Yield, and hands the range over itself. If the range is replicated, the new server then makes
 // a new replica. Finally the trainers are told the new address. The Machine calls moveRanges as one of its steps, and
 // checkMove with each Tick.
 //
@@ -18,6 +18,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // moveRanges balances the ranges over the servers, one at a time, and empties draining servers. A range moves in
@@ -42,21 +43,22 @@ func (p *Placement) moveRanges(held bool) {
 	}
 }
 
-// apply ends the move of a range.
-func (y MoveRangeResponse) apply(m *Machine, from *member) {
+// applyYielded ends the move of a range.
+func applyYielded(m *Machine, from *member, y *parleyv1.Yielded) {
+	err := y.Fault.Err()
 	v := m.ranges.moving
 	switch {
 	// This coordinator has not asked for the move. If the range has left all the same, nobody knows where it is.
 	case v == nil || v.arrived || v.from != from.Node || v.id != y.Range:
 		// loseServer treats the server's ranges as lost, so that the job rolls back.
-		if y.Err == nil && int(y.Range) < len(m.ranges.servers) && m.ranges.servers[y.Range] == from.Node {
+		if err == nil && int(y.Range) < len(m.ranges.servers) && m.ranges.servers[y.Range] == from.Node {
 			m.recovery.loseServer(from.Node, "it handed over a range at the request of an earlier coordinator")
 		}
 	// The old server does not have the range.
-	case param.KindOf(y.Err) == param.NotOwner:
-		m.recovery.loseServer(v.from, y.Err.Error())
-	case y.Err != nil:
-		m.ranges.abortMove(v, y.Err)
+	case param.KindOf(err) == param.NotOwner:
+		m.recovery.loseServer(v.from, err.Error())
+	case err != nil:
+		m.ranges.abortMove(v, err)
 	case m.members.find(v.to) == nil: // the new server was lost with the range
 		m.ranges.moving = nil
 		// promoteReplicas has the range's replica take over, and returns false if there is none that can.
@@ -109,7 +111,7 @@ func (r *rangeSet) balance(over []param.NodeID) bool {
 				r.stopReplication(id)
 			}
 			r.moving = &rangeMove{id: id, from: from, to: to, began: r.now}
-			r.send(from, Order{Yield: &MoveRangeOrder{Range: id, To: r.members.find(to).Bind}})
+			r.send(from, &parleyv1.Yield{Range: id, To: r.members.find(to).Bind})
 			return true
 		}
 	}

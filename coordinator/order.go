@@ -1,23 +1,17 @@
 package coordinator
 
 // This file has the output of a Machine: the Orders that the driver sends to nodes, and the Events that it logs. It
-// also has Member, by which the driver describes a node. The answers to the orders are in response.go.
-//
-// Some terms recur in the orders:
-//   - A manifest describes a dataset: its files, rows and columns. That of a checkpoint lists its parts, one for each
-//     range.
-//   - A unit (plan.Unit) is a piece of work on the data outside of rounds, such as scanning a split or evaluating some
-//     shards. Its plan.Set says which rows it has, or what is done with them.
-//   - The probe file is written to the checkpoint location by one server, so that the others can check that they see
-//     it.
-//   - With data.refit, a first fit holds rows out to measure the model, and a second fit then trains on all rows.
-//   - A task is the work of a job that applies a model instead of training one.
+// also has Member, by which the driver describes a node. proto/parley/v1/control.proto declares the messages of the
+// orders, and explains their terms. The answers are in response.go.
 
 import (
+	"google.golang.org/protobuf/proto"
+
 	"parley/internal/artifact"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/stream/streamjob"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // Member is a live node. The driver knows it by its session.
@@ -47,71 +41,41 @@ type Member struct {
 	Unreachable string
 }
 
-// Order tells a node what to do. Exactly one of its fields is set, beside To and those that say which field they
-// accompany.
+// Order tells a node what to do.
 type Order struct {
 	// To is the node that gets the order.
 	To param.NodeID
-	// Scan has a trainer list the data, or assemble its manifests.
-	Scan *ScanOrder
-	// Prepare has a trainer open the data.
-	Prepare *PrepareOrder
-	// Create has a server make or restore its ranges.
-	Create *CreateRangesOrder
-	// Fence raises the terms of some workers on a server.
-	Fence []Fence
-	// AfterScores accompanies Fence under run.stop, and asks that the scores be persisted first. A coordinator that
-	// lacked the last one would take the next epoch for the one that is still to be validated.
+	// Message has the fields that scheduling decides. It belongs to the driver, which adds the others. Its lists may be
+	// shared with other orders.
+	Message *parleyv1.CoordinatorMessage
+
+	// AfterScores accompanies a FenceOrder under run.stop, and asks that the scores be persisted first. A coordinator
+	// that lacked the last one would take the next epoch for the one that is still to be validated.
 	AfterScores bool
-	// Ranges accompanies Fence and Snapshot, and lists the node's ranges.
-	Ranges []param.RangeID
-	// Probe has a server test its access to the checkpoint location.
-	Probe *ProbeStorageOrder
-	// Recall has a server read from the checkpoints, for a job that has no plan yet.
-	Recall *RecallOrder
-	// Route tells a trainer where the ranges are.
-	Route *RouteOrder
-	// Yield has a server hand a range over to another.
-	Yield *MoveRangeOrder
-	// Copy has a server start or stop replicating a range, or delete a replica.
-	Copy *ReplicateOrder
-	// Promote has a server put its replicas in the place of lost ranges.
-	Promote *PromoteReplicaOrder
-	// Snapshot has a server write its parts of a checkpoint.
-	Snapshot *SnapshotOrder
-	// Commit has a server complete a checkpoint.
-	Commit *CommitCheckpointOrder
-	// Assign has a trainer start some workers.
-	Assign []Assignment
-	// Release has each of some workers leave before the round Until, or after its current round if that is 0.
-	Release []Assignment
-	// Fit has a trainer collect statistics of these rows. Each unit gets a FitResponse, or is listed in that of
-	// another.
-	Fit []plan.Unit
-	// Task accompanies Fit if the units belong to a scoring task.
-	Task *TaskInput
-	// Inputs accompanies Fit if the units merge counts of categories (plan.SetCategories) or try settings on a sample
-	// (plan.TuningRound), and has one input for each.
-	Inputs [][]byte
-	// Evaluate has a trainer measure the model on these rows. Each unit gets an EvaluateResponse.
-	Evaluate []plan.Unit
-	// Poll asks for a NodeProgress now, instead of with the next heartbeat.
-	Poll bool
-	// Save has a node write the model.
-	Save *SaveModelOrder
-	// End has a node drop the job.
-	End *EndJobOrder
-	// Stream is any order that only stream jobs have.
-	Stream *StreamOrder
+	// refit accompanies an End, and says that the job starts over as the second fit of data.refit. Earlier orders that
+	// have not been sent are then obsolete.
+	refit bool
+
+	// The driver packs the following into the message, since that may take too long for a step.
+
+	// Listings accompanies a Scan. It is zero in the first one.
+	Listings Listings
+	// Checkpoint accompanies a Commit.
+	Checkpoint *CheckpointContents
+	// Model accompanies a Save, and a StreamOrder that has one.
+	Model ModelRequest
+	// Stream accompanies a StreamOrder.
+	Stream *streamjob.Order
+	// Result is the input of the report for the stream's order Install, which publishes the staged model.
+	Result *Result
 }
 
-// StreamOrder is an order that only stream jobs have. The response is StreamResponse.
-type StreamOrder struct {
-	streamjob.Order
-	// Save describes the model that the order Stage has a server write to its data directory. Otherwise it is nil.
-	Save *SaveModelOrder
-	// Result is the input of the report for the order Install, which publishes the staged model. Otherwise it is nil.
-	Result *Result
+// NewOrder returns an order with the body of a message, such as a *parleyv1.Prepare. Its receiver is still to be set.
+func NewOrder(body proto.Message) Order { return Order{Message: parleyv1.ToAgent(body)} }
+
+// streamOrder is NewOrder for the orders that only stream jobs have.
+func streamOrder(o streamjob.Order) Order {
+	return Order{Message: parleyv1.ToAgent(new(parleyv1.StreamOrder)), Stream: &o}
 }
 
 // Durable reports whether the order must be held back until the machine's state is persisted, even on a coordinator
@@ -121,18 +85,18 @@ func (o Order) Durable() bool { return o.Stream != nil && o.Stream.Step != nil |
 
 // EndsFirstFit reports whether an order ends the first fit of data.refit. It is Durable, since a coordinator that did
 // not know of the second fit would take its ranges for those of the first.
-func (o Order) EndsFirstFit() bool { return o.End != nil && o.End.Refit }
+func (o Order) EndsFirstFit() bool { return o.refit }
 
 // Binding reports whether an order changes which replicas are valid. In a Raft group it may be sent only after the
 // machine's state is persisted, so that the next leader knows them. Later orders of the same job wait too. A single
 // coordinator does not store the list of replicas, and so need not wait.
 func (o Order) Binding() bool {
-	return o.Copy != nil || o.Promote != nil || o.Yield != nil || o.Create != nil
+	m := o.Message
+	return m.GetCopy() != nil || m.GetPromote() != nil || m.GetYield() != nil || m.GetCreate() != nil
 }
 
-// ScanOrder asks a trainer for the manifests of the data. The response is ScanResponse. The fields are
-// nil in the first order, and set once all trainers have scanned the listings of its response.
-type ScanOrder struct {
+// Listings are those of a job's datasets, which all trainers scan.
+type Listings struct {
 	// Train is the scanned listing of the training data.
 	Train *SharedScan
 	// Test is that of the test data. It stays nil if the job has none.
@@ -147,96 +111,9 @@ type SharedScan struct {
 	Results [][]byte
 }
 
-// PrepareOrder asks a trainer to open the data, and tells it the servers of the ranges. The
-// response is PrepareResponse.
-type PrepareOrder struct {
-	// Servers has the address of each range's server.
-	Servers []string
-}
-
-// CreateRangesOrder asks a server to make ranges, in place of those that it has of the job. They
-// begin at a checkpoint, or as new ranges when From is nil. The ranges reject messages of
-// workers with terms below the floor. The response is CreateRangesResponse.
-type CreateRangesOrder struct {
-	// Era counts how often the job's ranges have been made anew. The server repeats it in their status.
-	Era int
-	// Floor is the lowest term of a worker that the ranges accept.
-	Floor param.Term
-	// Ranges are the ones to make. If it is empty, the server only drops its old ones.
-	Ranges []param.RangeID
-	// From is the checkpoint to restore, or nil.
-	From *Checkpoint
-}
-
-// ProbeStorageOrder asks a server whether it sees the location of checkpoints. The server writes a
-// file there, or looks for the one that another server has written. With Find it also
-// looks for checkpoints. The response is ProbeStorageResponse.
-type ProbeStorageOrder struct {
-	// Write has the server write the probe file, instead of looking for it.
-	Write bool
-	// Find has it list the checkpoints at the location.
-	Find bool
-	// Restart says that a stream job starts from scratch, and ignores the checkpoints of earlier jobs.
-	Restart bool
-}
-
-// RouteOrder gives a trainer the servers of the ranges, and has it end workers with terms below Floor.
-type RouteOrder struct {
-	// Servers has the address of each range's server.
-	Servers []string
-	// Floor is the lowest valid term of a worker since the last rollback.
-	Floor param.Term
-}
-
-// MoveRangeOrder asks a server to hand a range over to another server. The response is MoveRangeResponse.
-type MoveRangeOrder struct {
-	// Range is the one to hand over.
-	Range param.RangeID
-	// To is the address of the new server.
-	To string
-}
-
-// ReplicateOrder asks a server to replicate a range to another server, or to stop if To is empty. A
-// ReplicateResponse follows when the replica is ready for failover. With Forget, the server holds the
-// replica itself and deletes it.
-type ReplicateOrder struct {
-	// Range is the ID of the original, also with Forget.
-	Range param.RangeID
-	// To is the address of the server that gets the replica.
-	To string
-	// View tells this replica from earlier ones of the same range.
-	View param.ReplicaView
-	// Whole says that the range has just moved to this server, and has served no worker there yet. It then rejects
-	// requests until the replica has caught up, and the replica also gets the previous version, so that it can take
-	// over at once.
-	Whole bool
-	// Forget is set in the order to the server that holds the replica.
-	Forget bool
-}
-
-// PromoteReplicaOrder tells a server that its replicas replace the ranges of a lost server. The ranges
-// reject messages with terms below Terms, which is indexed by worker.
-type PromoteReplicaOrder struct {
-	// Copies has the IDs of the replicas (param.RangeID.Copy).
-	Copies []param.RangeID
-	// Terms has the current term of each worker.
-	Terms []param.Term
-}
-
-// SnapshotOrder asks a server to write its ranges for a checkpoint, each when it is at the
-// version. It may write only what has changed since the last complete checkpoint. If the checkpoint is InMemory,
-// the ranges are at the version, and the server only copies them. The response is SnapshotResponse.
-type SnapshotOrder struct {
-	Checkpoint
-	// Last is the directory of the last complete checkpoint, or "" if there is none.
-	Last string
-}
-
-// CommitCheckpointOrder asks a server to complete a checkpoint: to write its manifest. The response is
-// CommitCheckpointResponse.
-type CommitCheckpointOrder struct {
-	Checkpoint
-	// Parts has what the servers have returned in SnapshotResponse.Parts, by range.
+// CheckpointContents is what the manifest of a checkpoint has beside the job and its plan.
+type CheckpointContents struct {
+	// Parts has what the servers have returned in parleyv1.Snapped.Parts, by range.
 	Parts [][]byte
 	// Scores are the validation scores so far, of the epochs under run.stop or of the trials of a search.
 	Scores []Score
@@ -246,68 +123,14 @@ type CommitCheckpointOrder struct {
 	FirstFit *FirstFit
 }
 
-// Fence raises the term of a worker on a server. The response is FenceResponse, with Next set: the
-// round that the server's ranges need next from the worker, the earliest of them.
-type Fence struct {
-	// Worker is the one whose former owner is to be rejected.
-	Worker param.Worker
-	// Term is its new term. The server rejects all lower ones from then on.
-	Term param.Term
-	// Next is set only in the response.
-	Next param.Round
-}
-
-// Assignment gives a worker to a trainer, or takes it back at the end of a round. When
-// the worker ends there, the response is WorkerEnded.
-type Assignment struct {
-	// Worker is the one to start or to release.
-	Worker param.Worker
-	// Term is the one that the servers have been told in a Fence.
-	Term param.Term
-	// Round is the first round that the worker computes. A release does not set it.
-	Round param.Round
-	// Until is the round before which the worker ends.
-	Until param.Round
-}
-
-// SaveModelOrder asks a node to collect the ranges and to write the model. The response is SaveModelResponse.
-type SaveModelOrder struct {
-	// Servers has the address of each range's server.
-	Servers []string
-	// Trainers has the address of each worker's trainer, if the workers hold parts of the model, such as the vectors of
-	// users. Otherwise it is nil.
-	Trainers []string
+// ModelRequest says how the driver is to describe a model to the node that saves it.
+type ModelRequest struct {
 	// Metrics has the final metrics of each set of rows, by name, for the model's description.
 	Metrics map[plan.Set]map[string]float64
-	// MeasureOnly asks only for SaveModelResponse.ModelStatistics. The model is that of a first fit, and is not
-	// written.
+	// MeasureOnly asks only for parleyv1.Saved.Measured. The model is that of a first fit, and is not written.
 	MeasureOnly bool
-	// Compare asks a trainer only for SaveModelResponse.Comparison. The model is not kept.
-	Compare bool
-	// Ahead lets the node write the parameters while the trainers evaluate them, and has no response. The node
-	// completes that model if the next order has the same Servers and Era, and otherwise starts over.
-	Ahead bool
-	// Era is that of the ranges. It changes with a rollback, which outdates what was written ahead.
-	Era int
 	// Home says that the order is for the coordinator's own node, which needs no copy of the model's files.
 	Home bool
-}
-
-// EndJobOrder tells a node that the job is over, whatever the node still does for it.
-type EndJobOrder struct {
-	// Reason says in words why the job has ended.
-	Reason string
-	// Again says that the job starts over, so its probe file stays.
-	Again bool
-	// Refit says that it does so as the second fit of data.refit, so earlier orders that have not been sent are
-	// obsolete.
-	Refit bool
-	// Disowned says that the job goes on without this node, which was unreachable or taken for lost. The node therefore
-	// leaves the probe file in place.
-	Disowned bool
-	// DonePlan is the hash of the plan of a job or first fit that is done. One server gets it, and marks the job's
-	// checkpoints as those of a finished job.
-	DonePlan string
 }
 
 // Event is an entry in the job's log, events.jsonl. Kind and Message are always set, and the other fields where they

@@ -3,6 +3,8 @@ package coordinator
 import (
 	"testing"
 	"time"
+
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // TestPace: what a job did before it was resumed or rolled back says nothing of its speed, and a job that stands
@@ -22,7 +24,12 @@ func TestPace(t *testing.T) {
 }
 
 func TestAcceptedLoss(t *testing.T) {
-	r := RangeStatus{Tallies: []EpochTotals{{10, 4, &Step{Accepted: true, Fold: 1, Weight: 8}}, {20, 7, &Step{Accepted: true}}, {30, 3e11, &Step{}}, {40, 3e11, &Step{}}}}
+	r := rangeStatus{&parleyv1.RangeStatus{Tallies: []*parleyv1.Tally{
+		{Rows: 10, Loss: 4, Step: &parleyv1.Step{Accepted: true, Fold: 1, Weight: 8}},
+		{Rows: 20, Loss: 7, Step: &parleyv1.Step{Accepted: true}},
+		{Rows: 30, Loss: 3e11, Step: &parleyv1.Step{}},
+		{Rows: 40, Loss: 3e11, Step: &parleyv1.Step{}},
+	}}}
 	for epoch, want := range []float64{0.5, 0.3, 0.3, 0.3} {
 		if got := r.acceptedLoss(epoch); got != want {
 			t.Errorf("epoch %d: %v, want %v", epoch, got, want)

@@ -14,6 +14,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // Phase is the stage that a job is in.
@@ -117,14 +118,14 @@ func (d *jobContext) stop(reason string) {
 func (d *jobContext) end(p Phase, reason string, marker param.NodeID) {
 	d.enter(p)
 	for _, x := range d.members {
-		end := &EndJobOrder{Reason: reason}
+		end := &parleyv1.End{Reason: reason}
 		if x.Node == marker {
 			end.DonePlan = d.data.plan.Hash()
 		}
-		d.send(x.Node, Order{End: end})
+		d.send(x.Node, end)
 	}
 	for _, node := range d.unreachableNodes() { // a range may have arrived there after the node was left out
-		d.send(node, Order{End: &EndJobOrder{Reason: reason, Disowned: true}})
+		d.send(node, &parleyv1.End{Reason: reason, Disowned: true})
 	}
 	d.emit(Event{Kind: "end", Code: artifact.EventCode(p), Message: reason})
 }

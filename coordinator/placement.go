@@ -258,12 +258,12 @@ func (p *Placement) selectNodes(bound int, reserved []param.NodeID, fresh, engag
 	return append(list, others[:min(missing, len(others))]...)
 }
 
-// probedForStorage reports whether a node was sent a ProbeStorageOrder, and has not failed it.
+// probedForStorage reports whether a node was sent an order Probe, and has not failed it.
 func probedForStorage(x *member) bool {
 	return x.storage == storageProbing || x.storage == storageVisible
 }
 
-// askedToPrepare reports whether a node was sent a PrepareOrder, and has not failed it.
+// askedToPrepare reports whether a node was sent an order Prepare, and has not failed it.
 func askedToPrepare(x *member) bool { return x.trainer == asked || x.trainer == prepared }
 
 // wantedServers returns the servers to probe.

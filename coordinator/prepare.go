@@ -4,7 +4,7 @@ package coordinator
 // trainers open the data. The Machine runs these steps in the phases Preparing and Recovering, and also during
 // training, for nodes that join. The file also has the timeout of a job whose first nodes do not come.
 //
-// A trainer goes from unasked to asked with a PrepareOrder, and then becomes prepared or excluded. It is outdated if
+// A trainer goes from unasked to asked with an order Prepare, and then becomes prepared or excluded. It is outdated if
 // it has opened the job with the settings of an earlier trial of a hyperparameter search. A server's storage is
 // storageUnknown until it is probed, and a job without checkpoints (offReason is set) probes none. ranges.createSent
 // says that the servers of this era have been told to create their ranges, and ranges.ready that all have done so.
@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // prepareServers probes the servers' access to the checkpoint location, and then has them create the ranges.
@@ -59,7 +60,7 @@ func (m *Machine) prepareTrainers() {
 	ask := func(x *member) {
 		x.trainer = asked
 		x.outdated = false
-		m.send(x.Node, Order{Prepare: &PrepareOrder{Servers: m.ranges.addresses()}})
+		m.send(x.Node, &parleyv1.Prepare{Ranges: m.ranges.addresses()})
 	}
 	// Prepare these trainers even if they are not needed, so that none keeps the job of an earlier trial.
 	for _, x := range m.members {
@@ -85,9 +86,10 @@ func (m *Machine) trainWhenPrepared() {
 	}
 }
 
-// apply records that a trainer has opened the data. An error fails the job before training, and later only excludes
-// that trainer.
-func (p PrepareResponse) apply(m *Machine, from *member) {
+// applyPrepared records that a trainer has opened the data. An error fails the job before training, and later only
+// excludes that trainer.
+func applyPrepared(m *Machine, from *member, p *parleyv1.Prepared) {
+	err := p.Fault.Err()
 	if from.trainer != asked {
 		return
 	}
@@ -96,14 +98,14 @@ func (p PrepareResponse) apply(m *Machine, from *member) {
 		return
 	}
 	from.trainer = prepared
-	if p.Err == nil {
+	if err == nil {
 		return
 	}
-	if param.IsUnavailable(p.Err) && m.reopen.retries(from.Node, p.Err) {
+	if param.IsUnavailable(err) && m.reopen.retries(from.Node, err) {
 		from.trainer = unasked
 		return
 	}
-	err := m.errorAt(from.Node, p.Err)
+	err = m.errorAt(from.Node, err)
 	from.trainer = excluded
 	if m.phase == Preparing {
 		m.fail(err)
@@ -164,32 +166,33 @@ func (p *jobParts) startTraining() {
 	}
 }
 
-// apply records that a server has created its ranges. If its part of the checkpoint is corrupt or missing, all ranges
-// fall back to the previous checkpoint. A transient error has the same checkpoint read again.
-func (c CreateRangesResponse) apply(m *Machine, from *member) {
+// applyCreated records that a server has created its ranges. If its part of the checkpoint is corrupt or missing, all
+// ranges fall back to the previous checkpoint. A transient error has the same checkpoint read again.
+func applyCreated(m *Machine, from *member, c *parleyv1.Created) {
+	err := c.Fault.Err()
 	if !m.ranges.createSent || c.Era != m.ranges.era || m.phase != Preparing && m.phase != Recovering {
 		return
 	}
 	checkpoint := m.checkpoints.newest()
 	switch {
-	case c.Err == nil:
+	case err == nil:
 		m.ranges.created[from.Node] = true
 		return
 	case m.ranges.from != nil && m.ranges.from.InMemory():
 		m.checkpoints.keptFailed(m.ranges.from.Version)
-		m.logf("restore", from.Node, "the best epoch is trained again: %v", m.errorAt(from.Node, c.Err))
-	case checkpoint == nil, param.KindOf(c.Err) == param.Full: // an older checkpoint would not fit either
-		m.fail(m.errorAt(from.Node, fmt.Errorf("create the parameter ranges: %w", c.Err)))
+		m.logf("restore", from.Node, "the best epoch is trained again: %v", m.errorAt(from.Node, err))
+	case checkpoint == nil, param.KindOf(err) == param.Full: // an older checkpoint would not fit either
+		m.fail(m.errorAt(from.Node, fmt.Errorf("create the parameter ranges: %w", err)))
 		return
 	// An error is transient unless it is of the data, the model or the memory, where it would recur.
-	case isTransient(c.Err) && m.reopen.retries(from.Node, c.Err):
-	case isTransient(c.Err) && m.checkpoints.retries < m.limits.Tries:
+	case isTransient(err) && m.reopen.retries(from.Node, err):
+	case isTransient(err) && m.checkpoints.retries < m.limits.Tries:
 		m.checkpoints.retries++
 		m.logf("failure", from.Node, "checkpoint of round %d: %v; retrying",
-			checkpoint.Version, m.errorAt(from.Node, c.Err))
+			checkpoint.Version, m.errorAt(from.Node, err))
 	default:
 		m.logf("failure", from.Node, "the checkpoint of round %d cannot be used: %v; falling back to the previous one",
-			checkpoint.Version, m.errorAt(from.Node, c.Err))
+			checkpoint.Version, m.errorAt(from.Node, err))
 		m.checkpoints.complete = m.checkpoints.complete[:len(m.checkpoints.complete)-1]
 		m.checkpoints.retries = 0
 		// checkpointAtRestart is above 0 if the job had a checkpoint when the whole cluster was restarted. The list of

@@ -9,12 +9,14 @@ package coordinator
 // is to begin with a checkpoint from the location, and required that it cannot run without checkpoints, like a stream.
 // Setting offReason turns checkpoints off.
 
+import parleyv1 "parley/proto/parley/v1"
+
 // storageAccess says whether a parameter server can access the checkpoint location.
 type storageAccess int
 
 const (
 	storageUnknown   storageAccess = iota // it has not been probed
-	storageProbing                        // a ProbeStorageOrder is pending
+	storageProbing                        // an order Probe is pending
 	storageVisible                        // it has written or found the probe file
 	storageInvisible                      // it has failed to
 )
@@ -30,7 +32,7 @@ func (b *checkpointer) probe(servers []*member) {
 		if write {
 			b.probeWriter = x.Node
 		}
-		b.send(x.Node, Order{Probe: &ProbeStorageOrder{Write: write, Find: write && b.searchesCheckpoints()}})
+		b.send(x.Node, &parleyv1.Probe{Write: write, Find: write && b.searchesCheckpoints()})
 	}
 }
 
@@ -69,9 +71,9 @@ func (b *checkpointer) probesDone() bool {
 	return b.offReason != "" || !b.members.any(func(x *member) bool { return x.storage == storageProbing })
 }
 
-// apply records whether a server can access the location. The response of the server that writes the probe file goes to
-// the workflow, since it may list checkpoints to resume from.
-func (p ProbeStorageResponse) apply(m *Machine, from *member) {
+// applyProbed records whether a server can access the location. The response of the server that writes the probe file
+// goes to the workflow, since it may list checkpoints to resume from.
+func applyProbed(m *Machine, from *member, p ProbeStorageResponse) {
 	if from.storage != storageProbing {
 		return
 	}

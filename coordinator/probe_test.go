@@ -19,8 +19,8 @@ func TestRestoredJobWritesProbeAgain(t *testing.T) {
 	f.everybodyAnew()
 	f.one("s1'")
 	f.one("s2'")
-	i := slices.IndexFunc(f.sent, func(o Order) bool { return o.Probe != nil && o.Probe.Write })
-	if i < 0 || f.sent[i].Probe.Find {
+	i := slices.IndexFunc(f.sent, func(o Order) bool { return o.Message.GetProbe() != nil && o.Message.GetProbe().Write })
+	if i < 0 || f.sent[i].Message.GetProbe().Find {
 		t.Fatalf("no server is to write the file again, and to do only that: %+v", f.Status(f.now))
 	}
 	f.blind = nil
@@ -54,7 +54,7 @@ func TestResumeBesideOtherJobs(t *testing.T) {
 		t.Errorf("event %q", f.message("resume"))
 	}
 	f.done()
-	marks := slices.DeleteFunc(f.sent, func(o Order) bool { return o.End == nil || o.End.DonePlan == "" })
+	marks := slices.DeleteFunc(f.sent, func(o Order) bool { return o.Message.GetEnd() == nil || o.Message.GetEnd().DonePlan == "" })
 	if len(marks) != 1 || marks[0].To != "s1" {
 		t.Errorf("orders to mark the checkpoints as done: %+v", marks)
 	}

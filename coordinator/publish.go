@@ -25,6 +25,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/stream/streamjob"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // publishStage is how far a publication has come. Training waits in all stages but the first and the last.
@@ -137,7 +138,7 @@ func (p *publisher) advance(final bool) {
 	if p.stage == testingModel && !p.request.open() {
 		// ask sends the order, and its request stays open until the response arrives.
 		if trainers := p.placement.trainers(); len(trainers) > 0 {
-			p.request = p.run.ask(trainers[0], StreamOrder{Order: streamjob.Order{Test: true}})
+			p.request = p.run.ask(trainers[0], streamOrder(streamjob.Order{Test: true}))
 		}
 	}
 	if p.stage == checkpointing {
@@ -266,10 +267,10 @@ func (p *publisher) checkpointAndStage() {
 	p.model.record(p.summaries())
 	p.stage = staging
 	p.rows = s.learned.Total.Rows
-	p.request = p.run.ask(p.ranges.servers[0], StreamOrder{
-		Order: streamjob.Order{Stage: true},
-		Save:  &SaveModelOrder{Servers: p.ranges.addresses(), Metrics: p.model.metrics()},
-	})
+	o := NewOrder(&parleyv1.StreamOrder{Save: &parleyv1.Save{Ranges: p.ranges.addresses()}})
+	o.Stream = &streamjob.Order{Stage: true}
+	o.Model.Metrics = p.model.metrics()
+	p.request = p.run.ask(p.ranges.servers[0], o)
 }
 
 // summaries returns the progressive scores of all rows as those of the training data, and those of data.test.
@@ -299,7 +300,9 @@ func (p *publisher) handle(from *member, r StreamResponse, current func() Result
 		result.Stream.Versions = append(slices.Clip(p.versions), p.candidate)
 		install := &streamjob.Install{Checkpoint: p.checkpoints.newest().Dir}
 		p.stage = installing
-		p.request = p.run.ask(from.Node, StreamOrder{Order: streamjob.Order{Install: install}, Result: &result})
+		o := streamOrder(streamjob.Order{Install: install})
+		o.Result = &result
+		p.request = p.run.ask(from.Node, o)
 	default:
 		p.published(r.Version)
 	}

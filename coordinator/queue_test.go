@@ -35,7 +35,7 @@ func TestQueue(t *testing.T) {
 	}
 	m.Join(now, Member{Node: "s", Server: true})
 	orders, events := m.TakeOutput()
-	if len(orders) != 1 || orders[0].Scan == nil || orders[0].To != "t" {
+	if len(orders) != 1 || orders[0].Message.GetScan() == nil || orders[0].To != "t" {
 		t.Errorf("orders %+v", orders)
 	}
 	if !slices.ContainsFunc(events, func(e Event) bool { return e.Kind == "start" && e.Message == "the job leaves the queue after 7200.0 s" }) {

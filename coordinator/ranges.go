@@ -14,8 +14,11 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // rangeSet tracks the server, version and replica of each parameter range. It creates the ranges and moves
@@ -24,13 +27,13 @@ type rangeSet struct {
 	*jobContext
 	// servers has, for each range, the node that it is on or was on last. It is "" before the first placement.
 	servers []param.NodeID
-	// status has the last report about each range, with the totals of all epochs.
-	status []RangeStatus
+	// status has the last report about each range.
+	status []rangeStatus
 	// formerPushed and formerPulled are the bytes that ranges had transferred before they were moved, failed over or
 	// restored. A server counts a range's bytes only from the time at which it got the range.
 	formerPushed, formerPulled int64
 	// era counts how often the ranges were made anew. Reports of earlier eras are ignored.
-	era int
+	era int64
 	// floor is the lowest valid term of a worker since the last rollback.
 	floor param.Term
 	// createSent says that the servers of this era are chosen, and have been told to make their ranges.
@@ -57,21 +60,24 @@ type rangeSet struct {
 	validation *Validation
 }
 
+// rangeStatus is the machine's own copy of the status of a range. Its Tallies begin with the first epoch.
+type rangeStatus struct{ *parleyv1.RangeStatus }
+
 // newRangeSet returns n ranges that are on no server yet.
 func newRangeSet(d *jobContext, n int) *rangeSet {
-	return &rangeSet{
-		jobContext: d,
-		servers:    make([]param.NodeID, n),
-		status:     make([]RangeStatus, n),
-		replicas:   make([]replica, n),
-	}
+	r := &rangeSet{jobContext: d}
+	r.resize(n)
+	return r
 }
 
 // resize changes the number of ranges, before those of an era are made.
 func (r *rangeSet) resize(n int) {
 	r.servers = resized(r.servers, n)
-	r.status = resized(r.status, n)
 	r.replicas = resized(r.replicas, n)
+	for len(r.status) < n {
+		r.status = append(r.status, rangeStatus{new(parleyv1.RangeStatus)})
+	}
+	r.status = r.status[:n]
 }
 
 // resized returns s, cut or padded with zero values to length n.
@@ -147,7 +153,7 @@ func (r *rangeSet) transferred() (pushed, pulled int64) {
 
 // relocate records that a range is now on another server, and keeps the bytes that the old one has last reported.
 func (r *rangeSet) relocate(id param.RangeID, to param.NodeID) {
-	s := &r.status[id]
+	s := r.status[id]
 	r.formerPushed += s.Pushed
 	r.formerPulled += s.Pulled
 	s.Pushed, s.Pulled = 0, 0
@@ -158,8 +164,7 @@ func (r *rangeSet) relocate(id param.RangeID, to param.NodeID) {
 func (r *rangeSet) forgetTrial() {
 	r.loggedEpochs = 0
 	r.formerPushed, r.formerPulled = 0, 0
-	for i := range r.status {
-		s := &r.status[i]
+	for _, s := range r.status {
 		s.Tallies = nil
 		s.Version = 0
 		s.Pushed, s.Pulled = 0, 0
@@ -194,7 +199,7 @@ func (r *rangeSet) create(on []param.NodeID, from *Checkpoint, told func(*member
 	r.created = map[param.NodeID]bool{}
 	r.formerPushed, r.formerPulled = r.transferred()
 	for i, s := range r.status {
-		r.status[i] = RangeStatus{
+		r.status[i].RangeStatus = &parleyv1.RangeStatus{
 			Range:   param.RangeID(i),
 			Era:     unreported,
 			Tallies: s.Tallies,
@@ -205,12 +210,11 @@ func (r *rangeSet) create(on []param.NodeID, from *Checkpoint, told func(*member
 	}
 	for _, x := range r.members {
 		if x.Server && told(x) { // servers without ranges must drop their old ones
-			r.send(x.Node, Order{Create: &CreateRangesOrder{
-				Era:    r.era,
-				Floor:  r.floor,
-				Ranges: r.of(x.Node),
-				From:   from,
-			}})
+			create := &parleyv1.Create{Era: r.era, Floor: r.floor, From: from.name()}
+			for _, id := range r.of(x.Node) {
+				create.Ranges = append(create.Ranges, &parleyv1.Range{Range: id})
+			}
+			r.send(x.Node, create)
 		}
 	}
 }
@@ -219,22 +223,23 @@ func (r *rangeSet) create(on []param.NodeID, from *Checkpoint, told func(*member
 func (r *rangeSet) route() {
 	for _, x := range r.members {
 		if x.trainer != unasked {
-			r.send(x.Node, Order{Route: &RouteOrder{Servers: r.addresses(), Floor: r.floor}})
+			r.send(x.Node, &parleyv1.Route{Ranges: r.addresses(), Floor: r.floor})
 		}
 	}
 }
 
 // updateStatus records the status that a server reports for a range. It is ignored if the range is no longer on that
 // server. A server sends only the totals of recent epochs, so the earlier ones are kept.
-func (r *rangeSet) updateStatus(node param.NodeID, s RangeStatus) {
+func (r *rangeSet) updateStatus(node param.NodeID, s *parleyv1.RangeStatus) {
 	if int(s.Range) >= len(r.servers) || r.servers[s.Range] != node || s.Era != r.era {
 		return
 	}
+	s = proto.CloneOf(s)
 	// FirstTally is the number of epochs that the report leaves out before its first tally.
-	if old := r.status[s.Range].Tallies; s.FirstTally <= len(old) {
+	if old := r.status[s.Range].Tallies; int(s.FirstTally) <= len(old) {
 		s.Tallies = append(old[:s.FirstTally:s.FirstTally], s.Tallies...)
 	}
-	r.status[s.Range] = s
+	r.status[s.Range] = rangeStatus{s}
 }
 
 // emitEpochs logs the epochs that the first range has newly completed. rounds is the number of rounds in an epoch. It
@@ -276,20 +281,20 @@ func (r *rangeSet) emitEpochs(rounds param.Round) {
 // settledAt reports whether all ranges have reached the round target, and none is moving. Saving must wait for moves to
 // end, because the node that writes the model gets the servers' addresses only once.
 func (r *rangeSet) settledAt(target param.Round) bool {
-	unknown := slices.ContainsFunc(r.status, func(s RangeStatus) bool { return s.Era == unreported })
+	unknown := slices.ContainsFunc(r.status, func(s rangeStatus) bool { return s.Era == unreported })
 	return r.moving == nil && !unknown && r.version() >= param.Version(target)
 }
 
 // poll asks the servers for the status of their ranges.
 func (r *rangeSet) poll() {
 	for _, node := range r.nodes() {
-		r.send(node, Order{Poll: true})
+		r.send(node, new(parleyv1.Poll))
 	}
 }
 
 // verifyRows reports whether every range has counted the given number of rows, and fails the job if not.
 func (r *rangeSet) verifyRows(want int64) bool {
-	i := slices.IndexFunc(r.status, func(s RangeStatus) bool { return s.Rows != want })
+	i := slices.IndexFunc(r.status, func(s rangeStatus) bool { return s.Rows != want })
 	if i >= 0 {
 		r.fail(fmt.Errorf("range %d counted %d rows instead of %d: this is a bug in Parley", i, r.status[i].Rows, want))
 	}

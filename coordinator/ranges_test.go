@@ -4,9 +4,11 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"google.golang.org/protobuf/testing/protocmp"
 
 	"parley/internal/param"
 	"parley/internal/plan"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // contextOf is a jobContext with servers of these names.
@@ -26,10 +28,10 @@ func TestRangesHear(t *testing.T) {
 	if r.version() != 3 || r.ready() {
 		t.Errorf("version %d, ready %v", r.version(), r.ready())
 	}
-	tell := func(by param.NodeID, era int, v param.Version, first int, rows ...int64) {
-		s := RangeStatus{Range: 0, Era: era, Version: v, FirstTally: first}
+	tell := func(by param.NodeID, era int64, v param.Version, first uint32, rows ...int64) {
+		s := &parleyv1.RangeStatus{Range: 0, Era: era, Version: v, FirstTally: first}
 		for _, n := range rows {
-			s.Tallies = append(s.Tallies, EpochTotals{Rows: n})
+			s.Tallies = append(s.Tallies, &parleyv1.Tally{Rows: n})
 		}
 		r.updateStatus(by, s)
 	}
@@ -40,7 +42,7 @@ func TestRangesHear(t *testing.T) {
 	if r.newest() != 7 || r.version() != 3 {
 		t.Errorf("versions from %d to %d, want 3 to 7", r.version(), r.newest())
 	}
-	if diff := cmp.Diff([]EpochTotals{{Rows: 10}, {Rows: 20}, {Rows: 30}}, r.status[0].Tallies); diff != "" {
+	if diff := cmp.Diff([]*parleyv1.Tally{{Rows: 10}, {Rows: 20}, {Rows: 30}}, r.status[0].Tallies, protocmp.Transform()); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
 	}
 	r.newEra(8)
@@ -55,7 +57,7 @@ func TestBytesSurviveMovesAndRollbacks(t *testing.T) {
 	servers := []param.NodeID{"a", "b"}
 	r := newRangeSet(contextOf(t, servers...), 2)
 	report := func(id param.RangeID, bytes int64) {
-		r.updateStatus(r.servers[id], RangeStatus{Range: id, Era: r.era, Pushed: bytes, Pulled: 2 * bytes})
+		r.updateStatus(r.servers[id], &parleyv1.RangeStatus{Range: id, Era: r.era, Pushed: bytes, Pulled: 2 * bytes})
 	}
 	check := func(when string, want int64) {
 		t.Helper()

@@ -62,8 +62,10 @@ func TestSharesFollowReadingSpeed(t *testing.T) {
 	if got := readOnce(f, equal, func() {}); got != 16 {
 		t.Errorf("after a pass in which units were dealt again, the trainer gets %d", got)
 	}
-	f.scan.shared = &ScanOrder{Train: &SharedScan{Results: make([][]byte, 64)}}
-	readOnce(f, slow, func() { FitResponse{Unit: f.units.list[0].Unit, Cached: true}.apply(f.Machine, f.members.find("t1")) })
+	f.scan.shared = &Listings{Train: &SharedScan{Results: make([][]byte, 64)}}
+	readOnce(f, slow, func() {
+		applyFitted(f.Machine, f.members.find("t1"), FitResponse{Unit: f.units.list[0].Unit, Cached: true})
+	})
 	if got := readOnce(f, equal, func() {}); got != 16 {
 		t.Errorf("after a pass in which another trainer has used its cache, the trainer gets %d", got)
 	}

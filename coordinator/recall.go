@@ -19,18 +19,10 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/dictionary"
+	parleyv1 "parley/proto/parley/v1"
 )
 
-// RecallOrder has a server list the checkpoints, or read a file of the fitted data of one. The response is
-// RecallResponse.
-type RecallOrder struct {
-	// From is that checkpoint, or nil for the list.
-	From *Checkpoint
-	// File counts from 0.
-	File int
-}
-
-// RecallResponse is the response to RecallOrder. It has one of Found, Data, Part and Err.
+// RecallResponse is the response to the order Recall. It has one of Found, Data, Part and Err.
 type RecallResponse struct {
 	// Found is as in ProbeStorageResponse.
 	Found []FoundCheckpoint
@@ -82,18 +74,19 @@ func (t *trainingWorkflow) askToRecall() {
 		t.fitAnew(nil)
 		return
 	}
-	o := new(RecallOrder)
+	o := new(parleyv1.Recall)
 	if r.from != nil {
-		o.From = &r.from.Checkpoint
+		o.From = r.from.name()
 	}
 	if r.data != nil {
-		o.File = 1 + len(r.parts)
+		o.File = uint32(1 + len(r.parts))
 	}
 	r.server = servers[0].Node
-	t.send(r.server, Order{Recall: o})
+	t.send(r.server, o)
 }
 
-func (r RecallResponse) apply(m *Machine, from *member) {
+// applyRecalled passes the response to a workflow that waits for it.
+func applyRecalled(m *Machine, from *member, r RecallResponse) {
 	if t, trains := m.flow.(*trainingWorkflow); trains && t.recall != nil && t.recall.server == from.Node {
 		t.recalled(r)
 	}

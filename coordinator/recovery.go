@@ -16,6 +16,7 @@ import (
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // recovery replaces lost nodes: it reassigns their work, promotes replicas, or rolls the job back. It fails a job whose
@@ -188,7 +189,7 @@ func (c *recovery) promoteReplicas(node param.NodeID, ids []param.RangeID, reaso
 	}
 	for _, to := range r.nodes() {
 		if len(promoted[to]) > 0 {
-			c.send(to, Order{Promote: &PromoteReplicaOrder{Copies: copies[to], Terms: terms}})
+			c.send(to, &parleyv1.Promote{Copies: copies[to], Terms: terms})
 			c.emit(Event{
 				Kind:  "failure",
 				Node:  node,

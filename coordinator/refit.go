@@ -24,6 +24,7 @@ import (
 	"parley/internal/plan"
 	"parley/internal/plan/choice"
 	"parley/internal/process/panics"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // FirstFit is what a job with data.refit keeps of its first fit, which has held rows out. The persisted state and the
@@ -74,7 +75,7 @@ func (f *FirstFit) keepChoices(j *job.Job, chosen []choice.Decision) {
 
 // EpochChooser is the hook of a kind whose method chooses the number of epochs by validation while it trains.
 type EpochChooser interface {
-	// ChosenEpochs returns that number from SaveModelResponse.ModelStatistics, or 0 if the job has fixed it.
+	// ChosenEpochs returns that number from parleyv1.Saved.Measured, or 0 if the job has fixed it.
 	ChosenEpochs(j *job.Job, statistics []float64) int
 	// LimitWarnings warns if that number is the most that the job allows, which the second fit could not tell.
 	LimitWarnings(j *job.Job, statistics []float64) []param.Warning
@@ -151,11 +152,13 @@ func (t *trainingWorkflow) beginSecondFit(first *FirstFit) {
 	for i, x := range t.members {
 		// Again tells the node that the job will start over, and DonePlan names the plan whose checkpoints are
 		// finished.
-		end := &EndJobOrder{Reason: "its first fit has ended", Again: true, Refit: true}
+		end := &parleyv1.End{Reason: "its first fit has ended", Again: true}
 		if i == marker {
 			end.DonePlan = first.Plan
 		}
-		t.send(x.Node, Order{End: end})
+		o := NewOrder(end)
+		o.refit = true
+		t.sendOrder(x.Node, o)
 		// The node drops the job, so it must probe the checkpoint location and open the data again, unless it has
 		// proved unable to read the data (excluded).
 		x.storage = storageUnknown

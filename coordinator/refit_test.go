@@ -8,6 +8,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/param"
 	"parley/internal/plan"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // refitting is a job with data.refit. It leaves its optimizer open, so that each fit has to choose it.
@@ -54,12 +55,12 @@ func TestRefitWithTakeover(t *testing.T) {
 func TestRefitIgnoresTheFirstFit(t *testing.T) {
 	f := refitting(t)
 	f.endFirstFit()
-	ends := slices.DeleteFunc(slices.Clone(f.sent), func(o Order) bool { return o.End == nil || !o.Durable() })
-	if len(ends) != 4 || slices.ContainsFunc(f.sent, func(o Order) bool { return o.Save != nil }) {
+	ends := slices.DeleteFunc(slices.Clone(f.sent), func(o Order) bool { return o.Message.GetEnd() == nil || !o.Durable() })
+	if len(ends) != 4 || slices.ContainsFunc(f.sent, func(o Order) bool { return o.Message.GetSave() != nil }) {
 		t.Errorf("the orders were %+v", f.sent)
 	}
 	f.to(Training)
-	f.Step(f.now, f.ranges.servers[0], NodeProgress{Ranges: []RangeStatus{{Era: 0, Version: 7}}})
+	f.Step(f.now, f.ranges.servers[0], &parleyv1.JobProgress{Ranges: []*parleyv1.RangeStatus{{Era: 0, Version: 7}}})
 	if v := f.ranges.newest(); v != 0 {
 		t.Errorf("the second fit is taken to be at version %d", v)
 	}
@@ -85,7 +86,11 @@ func (f *fixture) checkpointSecondFit() []FoundCheckpoint {
 	f.pass(11 * time.Second)
 	f.snapped(nil)
 	commit := f.commits[0]
-	return []FoundCheckpoint{{Checkpoint: commit.Checkpoint, PlanHash: f.Plan().Hash(), FirstFit: commit.FirstFit}}
+	return []FoundCheckpoint{{
+		Checkpoint: CheckpointNamed(commit.Message.GetCommit().Name),
+		PlanHash:   f.Plan().Hash(),
+		FirstFit:   commit.Checkpoint.FirstFit,
+	}}
 }
 
 // TestRefitResumes: a checkpoint of the second fit saves the first, but only for the job that has written it.

@@ -16,6 +16,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // replica is the location and state of a range's replica.
@@ -121,7 +122,7 @@ const noReplicasWarning = "run.replicas is 2, but there is only one parameter se
 func (r *rangeSet) replicateTo(id param.RangeID, to param.NodeID, whole bool) replica {
 	r.view++
 	x := r.members.find(to)
-	r.send(r.servers[id], Order{Copy: &ReplicateOrder{Range: id, To: x.Bind, View: r.view, Whole: whole}})
+	r.send(r.servers[id], &parleyv1.CopyOrder{Range: id, To: x.Bind, View: uint32(r.view), Whole: whole})
 	return replica{node: to, view: r.view}
 }
 
@@ -164,16 +165,16 @@ func (r *rangeSet) onMachineOf(id param.RangeID, node param.NodeID) bool {
 // dropReplica discards the replica of a range and tells its node to delete it.
 func (r *rangeSet) dropReplica(id param.RangeID) {
 	if c := r.replicas[id]; c.node != "" && r.members.find(c.node) != nil {
-		r.send(c.node, Order{Copy: &ReplicateOrder{Range: id, View: c.view, Forget: true}})
+		r.send(c.node, &parleyv1.CopyOrder{Range: id, View: uint32(c.view), Forget: true})
 	}
 	r.replicas[id] = replica{}
 }
 
-// stopReplication ends the replica of a range, on both servers. A ReplicateOrder without To has the range's server stop
+// stopReplication ends the replica of a range, on both servers. A CopyOrder without To has the range's server stop
 // replicating.
 func (r *rangeSet) stopReplication(id param.RangeID) {
 	r.dropReplica(id)
-	r.send(r.servers[id], Order{Copy: &ReplicateOrder{Range: id}})
+	r.send(r.servers[id], &parleyv1.CopyOrder{Range: id})
 }
 
 // abandonReplica lets a range continue without its replica. It gets a new one after moveBackoff, one second, so
@@ -190,29 +191,31 @@ func (r *rangeSet) abandonReplica(id param.RangeID, why string) {
 	})
 }
 
-// apply records that a replica is ready, or gives it up after an error. The replica of a range that has just moved
-// completes that move.
-func (c ReplicateResponse) apply(m *Machine, from *member) {
+// applyCopied records that a replica is ready, or gives it up after an error. The replica of a range that has just
+// moved completes that move.
+func applyCopied(m *Machine, from *member, c *parleyv1.Copied) {
+	err := c.Fault.Err()
 	r := m.ranges
+	view := param.ReplicaView(c.View)
 	if int(c.Range) >= len(r.replicas) || r.servers[c.Range] != from.Node {
 		return
 	}
-	if v := r.moving; v != nil && v.arrived && v.id == c.Range && v.replica.view == c.View {
-		r.finishMoveWithReplica(v, c.Err)
+	if v := r.moving; v != nil && v.arrived && v.id == c.Range && v.replica.view == view {
+		r.finishMoveWithReplica(v, err)
 		return
 	}
 	x := &r.replicas[c.Range]
-	if x.node == "" || x.view != c.View {
+	if x.node == "" || x.view != view {
 		return // it was given up meanwhile
 	}
 	// The range and its replica differ, and nobody knows which of the two is right.
-	if param.KindOf(c.Err) == param.Corrupt {
+	if param.KindOf(err) == param.Corrupt {
 		m.fail(fmt.Errorf("node %s or node %s has a faulty processor or memory: %w. Test both, "+
-			"remove the faulty one, and continue with parley job resume %s", from.Node, x.node, c.Err, m.id))
+			"remove the faulty one, and continue with parley job resume %s", from.Node, x.node, err, m.id))
 		return
 	}
-	if c.Err != nil {
-		r.abandonReplica(c.Range, c.Err.Error())
+	if err != nil {
+		r.abandonReplica(c.Range, err.Error())
 		return
 	}
 	x.ready = true
@@ -238,25 +241,26 @@ func (r *rangeSet) loseReplicas(node param.NodeID) {
 		}
 		r.replicas[id] = replica{}
 		if moved == nil || moved.id != id { // else the range does not use that replica any more
-			r.send(r.servers[id], Order{Copy: &ReplicateOrder{Range: id}})
+			r.send(r.servers[id], &parleyv1.CopyOrder{Range: id})
 		}
 	}
 	if moved != nil && moved.replica.node == node {
 		moved.replica = replica{} // it gets another one, if there is a server for that
-		r.send(moved.to, Order{Copy: &ReplicateOrder{Range: moved.id}})
+		r.send(moved.to, &parleyv1.CopyOrder{Range: moved.id})
 	}
 }
 
-// apply completes a failover by rerouting the trainers.
-func (p PromoteReplicaResponse) apply(m *Machine, from *member) {
+// applyPromoted completes a failover by rerouting the trainers.
+func applyPromoted(m *Machine, from *member, p *parleyv1.Promoted) {
+	err := p.Fault.Err()
 	replaced := slices.DeleteFunc(m.ranges.of(from.Node), func(id param.RangeID) bool {
 		return !m.ranges.promoting(id)
 	})
 	if len(replaced) == 0 { // the job has rolled back meanwhile
 		return
 	}
-	if p.Err != nil {
-		m.recovery.loseServer(from.Node, p.Err.Error())
+	if err != nil {
+		m.recovery.loseServer(from.Node, err.Error())
 		return
 	}
 	for _, id := range replaced {

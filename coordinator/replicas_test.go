@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // copiedJob is a job of two servers that have replicas of each other's ranges.
@@ -13,7 +14,7 @@ func copiedJob(t *testing.T) *fixture {
 	f := running(t, "run.replicas=2")
 	f.pass(10 * time.Second)
 	for i, c := range f.ranges.replicas {
-		f.Step(f.now, f.ranges.servers[i], ReplicateResponse{Range: param.RangeID(i), View: c.view})
+		f.Step(f.now, f.ranges.servers[i], &parleyv1.Copied{Range: param.RangeID(i), View: uint32(c.view)})
 	}
 	return f
 }
@@ -37,11 +38,11 @@ func TestCopiesTakeOver(t *testing.T) {
 	copies := slices.Clone(f.ranges.replicas)
 	lost := f.ranges.of("s1")
 	f.leave("s1")
-	i := slices.IndexFunc(f.sent, func(o Order) bool { return o.Promote != nil })
+	i := slices.IndexFunc(f.sent, func(o Order) bool { return o.Message.GetPromote() != nil })
 	if i < 0 || f.sent[i].To != "s2" {
 		t.Fatalf("s2 does not take over: %+v", f.sent[max(0, i)])
 	}
-	p := f.sent[i].Promote
+	p := f.sent[i].Message.GetPromote()
 	if len(p.Terms) != 4 || p.Terms[2] != 7 || len(p.Copies) != len(lost) || p.Copies[0] != lost[0].Copy(copies[lost[0]].view) {
 		t.Errorf("%+v, for %v", p, lost)
 	}
@@ -49,7 +50,7 @@ func TestCopiesTakeOver(t *testing.T) {
 	if f.pass(2 * time.Second); f.ranges.moving != nil || !f.ranges.promoting(lost[0]) {
 		t.Errorf("a range moves that s2 may not have yet: %+v", f.ranges.moving)
 	}
-	f.Step(f.now, "s2", PromoteReplicaResponse{})
+	f.Step(f.now, "s2", &parleyv1.Promoted{})
 	if f.ranges.promoting(lost[0]) || f.Phase() != Training || f.ranges.era != 0 {
 		t.Errorf("phase %s, era %d", f.Phase(), f.ranges.era)
 	}
@@ -60,7 +61,7 @@ func TestCopyDiffers(t *testing.T) {
 	f := running(t, "run.replicas=2")
 	f.pass(10 * time.Second)
 	c := f.ranges.replicas[0]
-	f.Step(f.now, f.ranges.servers[0], ReplicateResponse{Range: 0, View: c.view, Err: param.Errorf(param.Corrupt, "range 0 and its copy differ")})
+	f.Step(f.now, f.ranges.servers[0], &parleyv1.Copied{Range: 0, View: uint32(c.view), Fault: parleyv1.FaultOf(param.Errorf(param.Corrupt, "range 0 and its copy differ"))})
 	f.failed(string(f.ranges.servers[0]), string(c.node), "differ", "parley job resume")
 }
 
@@ -71,7 +72,7 @@ func TestCopies(t *testing.T) {
 	f.pass(10 * time.Second)
 	answer := func(later param.ReplicaView) (ready bool) {
 		for i, c := range f.ranges.replicas {
-			f.Step(f.now, f.ranges.servers[i], ReplicateResponse{Range: param.RangeID(i), View: c.view + later})
+			f.Step(f.now, f.ranges.servers[i], &parleyv1.Copied{Range: param.RangeID(i), View: uint32(c.view + later)})
 		}
 		return slices.ContainsFunc(f.ranges.replicas, func(c replica) bool { return c.ready })
 	}
@@ -82,13 +83,13 @@ func TestCopies(t *testing.T) {
 		t.Fatalf("no copy is ready: %+v", f.ranges.replicas)
 	}
 	f.reach(1) // in 10 s
-	f.Step(f.now, f.ranges.servers[0], NodeProgress{Ranges: []RangeStatus{{Range: 0, Era: f.ranges.era, Version: 1, Waited: 2 * minReplicaWait}}})
+	f.Step(f.now, f.ranges.servers[0], &parleyv1.JobProgress{Ranges: []*parleyv1.RangeStatus{{Range: 0, Era: f.ranges.era, Version: 1, Waited: 2 * minReplicaWait}}})
 	f.pass(100 * time.Millisecond)
 	if !f.ranges.replicas[0].ready {
 		t.Error("a copy is given up that is no slower than the rounds")
 	}
 	view := f.ranges.replicas[0].view
-	f.Step(f.now, f.ranges.servers[0], NodeProgress{Ranges: []RangeStatus{{Range: 0, Era: f.ranges.era, Waited: 2 * maxReplicaWait}}})
+	f.Step(f.now, f.ranges.servers[0], &parleyv1.JobProgress{Ranges: []*parleyv1.RangeStatus{{Range: 0, Era: f.ranges.era, Waited: 2 * maxReplicaWait}}})
 	f.pass(100 * time.Millisecond)
 	if c := f.ranges.replicas[0]; c.ready && c.view == view {
 		t.Errorf("a range waits for its copy for ever: %+v", c)
@@ -117,10 +118,12 @@ func TestCopyIsCancelled(t *testing.T) {
 	primary, c := f.ranges.servers[0], f.ranges.replicas[0]
 	before := len(f.sent)
 	f.leave(string(c.node))
-	if !slices.ContainsFunc(f.sent[before:], func(o Order) bool { return o.To == primary && o.Copy != nil && o.Copy.To == "" }) {
+	if !slices.ContainsFunc(f.sent[before:], func(o Order) bool {
+		return o.To == primary && o.Message.GetCopy() != nil && o.Message.GetCopy().To == ""
+	}) {
 		t.Errorf("the range is not told that it has no copy: %+v", f.sent[before:])
 	}
-	if f.Step(f.now, primary, ReplicateResponse{View: c.view}); f.Placement().CanFailOver(primary) {
+	if f.Step(f.now, primary, &parleyv1.Copied{View: uint32(c.view)}); f.Placement().CanFailOver(primary) {
 		t.Error("a copy on a server that is lost counts")
 	}
 }

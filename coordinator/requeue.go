@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // Shortage returns where the job has lacked memory, if it has failed for that and was not about to stop anyway. A job
@@ -51,7 +52,7 @@ func (m *Machine) Requeue(now time.Time, reason string) *Machine {
 	next.logf("failure", "", "the job returns to the queue: %s", reason)
 	// Again tells the nodes that the job will start over, so they keep the file that probes its checkpoint location.
 	for _, x := range m.members {
-		next.send(x.Node, Order{End: &EndJobOrder{Reason: "it returns to the queue", Again: true}})
+		next.send(x.Node, &parleyv1.End{Reason: "it returns to the queue", Again: true})
 	}
 	return next
 }

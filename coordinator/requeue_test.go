@@ -7,19 +7,20 @@ import (
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 func TestRequeuedJobKeepsItsCheckpoint(t *testing.T) {
 	f := running(t)
 	f.checkpoints.complete = []Checkpoint{{Dir: "a", Version: 3}}
 	short := &param.Error{Kind: param.Full, Err: errFlaky, Shortage: &param.Shortage{Node: "t1"}}
-	f.Machine.Step(f.now, "t1", NodeProgress{Err: short})
+	f.Machine.Step(f.now, "t1", &parleyv1.JobProgress{Fault: parleyv1.FaultOf(short)})
 	if f.Shortage() == nil {
 		t.Fatalf("the job is %s", f.phase)
 	}
 	next := f.Requeue(f.now, "no room")
 	orders, events := next.TakeOutput()
-	if len(orders) != len(f.members) || slices.ContainsFunc(orders, func(o Order) bool { return o.End == nil || !o.End.Again }) ||
+	if len(orders) != len(f.members) || slices.ContainsFunc(orders, func(o Order) bool { return o.Message.GetEnd() == nil || !o.Message.GetEnd().Again }) ||
 		slices.ContainsFunc(events, func(e Event) bool { return e.Kind == "end" }) {
 		t.Errorf("the orders are %v, and the events %v", orders, events)
 	}

@@ -1,38 +1,77 @@
 package coordinator
 
-// This file has the messages from nodes that the driver passes to Machine.Step. The apply method of each is in the file
-// of its subject, such as that of SnapshotResponse in checkpoint.go. Unless its comment says otherwise, a field Err is
-// why the order has failed, and nil after success.
+// This file has the messages from nodes that the driver passes to Machine.Step. proto/parley/v1/control.proto declares
+// them, and explains their terms. The function that applies each is in the file of its subject.
 //
-// The orders that they answer are in order.go. These terms recur:
-//   - A manifest (plan.Manifest) describes a dataset: its files, rows, columns and fitted features. A listing is one
-//     that has little more than the files and their splits.
-//   - A unit (plan.Unit) is a piece of work on the data outside of rounds, such as some splits to scan or some shards
-//     to evaluate. Like a worker, it gets a new term whenever it is assigned.
-//   - A probe is a server's test of its access to the checkpoint location. It may also search for checkpoints.
-//   - A fence has a server raise a worker's term, so that it rejects the worker's former trainer.
-//   - A quarantined row is a bad one that is left out and reported.
+// Most arrive as they were sent. Those with large packed fields are first unpacked by the driver, because that takes
+// too long for a step. They have the types that end in Response, whose field Err is why the order has failed, or nil.
 
 import (
-	"time"
+	"fmt"
+	"slices"
 
 	"parley/internal/artifact"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/storage/scratch"
+	parleyv1 "parley/proto/parley/v1"
 )
 
-// Response is a message from a node to the machine: the result of an Order, or the status of the node's
-// workers and ranges.
-type Response interface {
-	// apply changes the machine. It is called only while the job runs, and only for members.
-	// A response changes nothing when the machine did not ask for it, or has asked another
-	// node since.
-	apply(m *Machine, from *member)
+// Response is a message from a node to the machine: the result of an Order, or the status of the node's workers and
+// ranges. It has one of the types that apply lists. The machine does not change it.
+type Response any
+
+// apply changes the machine. It is called only while the job runs, and only for members. A response changes nothing
+// when the machine did not ask for it, or has asked another node since.
+func apply(m *Machine, from *member, response Response) {
+	switch r := response.(type) {
+	case *parleyv1.Prepared:
+		applyPrepared(m, from, r)
+	case *parleyv1.Created:
+		applyCreated(m, from, r)
+	case *parleyv1.Yielded:
+		applyYielded(m, from, r)
+	case *parleyv1.Copied:
+		applyCopied(m, from, r)
+	case *parleyv1.Promoted:
+		applyPromoted(m, from, r)
+	case *parleyv1.Fenced:
+		applyFenced(m, from, r)
+	case *parleyv1.WorkerEnd:
+		applyWorkerEnd(m, from, r)
+	case *parleyv1.Refused:
+		applyRefused(m, from, r)
+	case *parleyv1.JobProgress:
+		applyJobProgress(m, from, r)
+	case *parleyv1.Snapped:
+		applySnapped(m, from, r)
+	case *parleyv1.Committed:
+		applyCommitted(m, from, r)
+	case *parleyv1.Saved:
+		applySaved(m, from, r)
+	case *parleyv1.Remark:
+		applyRemark(m, from, r)
+	case *parleyv1.Holding:
+		applyHolding(m, from, r)
+	case ScanResponse:
+		applyScanned(m, from, r)
+	case ProbeStorageResponse:
+		applyProbed(m, from, r)
+	case RecallResponse:
+		applyRecalled(m, from, r)
+	case FitResponse:
+		applyFitted(m, from, r)
+	case EvaluateResponse:
+		applyEvaluated(m, from, r)
+	case StreamResponse:
+		m.flow.handle(from, r)
+	default:
+		panic(fmt.Sprintf("%T is no response", r))
+	}
 }
 
-// ScanResponse is the response to ScanOrder.
+// ScanResponse is the response to the order Scan.
 type ScanResponse struct {
 	// Train is the manifest of the training data.
 	Train *plan.Manifest
@@ -45,7 +84,7 @@ type ScanResponse struct {
 	Err    error
 }
 
-// ProbeStorageResponse is the response to ProbeStorageOrder.
+// ProbeStorageResponse is the response to the order Probe.
 type ProbeStorageResponse struct {
 	// Found has the complete checkpoints, oldest first, if the order had Find.
 	Found []FoundCheckpoint
@@ -88,27 +127,6 @@ type FoundCheckpoint struct {
 	Rounds param.Round
 }
 
-// SnapshotResponse is the response to SnapshotOrder, which has a server write its ranges for a checkpoint.
-type SnapshotResponse struct {
-	Checkpoint
-	// Parts describes what was written of each range, in an encoding that the coordinator only relays.
-	Parts map[param.RangeID][]byte
-	// Passed says that a range was already beyond the version, so there is no such checkpoint.
-	Passed bool
-	Err    error
-}
-
-// CommitCheckpointResponse is the response to CommitCheckpointOrder, which completes a checkpoint whose ranges are all
-// written.
-type CommitCheckpointResponse struct {
-	Checkpoint
-	// Kept has the directories of the checkpoints that are left after pruning. It is nil if pruning failed.
-	Kept []string
-	Err  error
-	// Unreplicated says why a file that the nodes hold lacks its second copy. It is empty if none does.
-	Unreplicated string
-}
-
 // FitResponse holds the result of a work unit. Despite its name it serves scanning and scoring as well as fitting.
 type FitResponse struct {
 	// Unit is the one that was read, with the term under which it was assigned.
@@ -128,24 +146,6 @@ type FitResponse struct {
 	Memory *scratch.Region
 }
 
-// WorkerEnded says that a trainer no longer runs a worker: it was released at the end of a
-// round, has finished, or has failed.
-type WorkerEnded struct {
-	// Worker is the one that has ended.
-	Worker param.Worker
-	// Term is that of its assignment. A response for an earlier term is ignored.
-	Term param.Term
-	// Round is the round before which it has ended, or in which it has failed.
-	Round param.Round
-	// Released says that it has ended because the coordinator has asked it to (Order.Release): to move it, or to pause
-	// or end training early.
-	Released bool
-	// Spent is the time that it took under this term.
-	Spent param.WorkerTime
-	// Err is why it has failed, or nil.
-	Err error
-}
-
 // EvaluateResponse holds the metrics that a trainer computed on a work unit.
 type EvaluateResponse struct {
 	// Unit is the one that was evaluated, with the term under which it was assigned.
@@ -155,148 +155,16 @@ type EvaluateResponse struct {
 	Err     error
 }
 
-// SaveModelResponse is the response to SaveModelOrder.
-type SaveModelResponse struct {
-	// SHA256 is the hash of the parameter file.
-	SHA256 string
-	// Penalty is the regularization term of the objective.
-	Penalty float64
-	// ModelStatistics are numbers that the model's kind has computed from the trained model, in a layout that only the
-	// hooks of that kind know. The coordinator passes them on to those hooks, for the report, for warnings and for the
-	// epochs of data.refit. Examples are the share of each topic, the singular values and residuals of lsi, and the
-	// number of trees that gbdt has kept. Most kinds have none.
-	ModelStatistics []float64
-	// Terms has the heaviest terms of each topic, as JSON that the coordinator does not read.
-	Terms []byte
-	// Comparison has the model's metrics beside those of the output's current version, for run.publish. It is the only
-	// result of SaveModelOrder.Compare.
-	Comparison *artifact.Comparison
-	Err        error
-}
-
-// PrepareResponse is the response to PrepareOrder, which has a trainer open the data.
-type PrepareResponse struct{ Err error }
-
-// CreateRangesResponse is the response to CreateRangesOrder.
-type CreateRangesResponse struct {
-	// Era is that of the order. A response for an earlier era is ignored.
-	Era int
-	Err error
-}
-
-// MoveRangeResponse is the response to MoveRangeOrder: the range is on its new server, or has stayed.
-type MoveRangeResponse struct {
-	// Range is the one that was to move.
-	Range param.RangeID
-	Err   error
-}
-
-// ReplicateResponse reports that a replica is ready for failover, or that replication has failed.
-type ReplicateResponse struct {
-	// Range is the ID of the original.
-	Range param.RangeID
-	// View is the replica's serial number, from the ReplicateOrder.
-	View param.ReplicaView
-	Err  error
-}
-
-// PromoteReplicaResponse is the response to PromoteReplicaOrder.
-type PromoteReplicaResponse struct{ Err error }
-
-// FenceResponse is the response to fences. It has the round that each worker contributes to next.
-type FenceResponse struct {
-	// Fences are those of the order, with Next set.
-	Fences []Fence
-	Err    error
-}
-
-// WorkerRejected reports that a server has rejected a worker of this node because its term is stale.
-type WorkerRejected struct {
-	// Worker is the one that was rejected.
-	Worker param.Worker
-	// Term is its stale term.
-	Term param.Term
-	// Message is the server's error.
-	Message string
-}
-
-// NodeProgress is the status of a node's workers and ranges, from a heartbeat.
-type NodeProgress struct {
-	// Workers are those that the node runs.
-	Workers []WorkerStatus
-	// Ranges are those that it serves.
-	Ranges []RangeStatus
-	// Store says why the node waits for an object store or a similar service, or is "".
-	Store string
-	// Err says why the node has given up its work on the job, such as a lack of memory. Otherwise it is nil.
-	Err error
-	// Computing says that a range, replica or worker is in a computation, which orders cannot interrupt, or that a
-	// moving range is being sent, which has a timeout of its own.
-	Computing bool
-	// Saved is the share of the parameters that the node has written to the model, from 0 to 1.
-	Saved float64
-}
-
-// WorkerStatus is the status of a worker, as reported by its trainer.
-type WorkerStatus struct {
-	// Worker is its number.
-	Worker param.Worker
-	// Term is that of its assignment.
-	Term param.Term
-	// Round is the one that it is working on.
-	Round param.Round
-	// RoundEnd and NextRoundEnd are the versions that its next two pushes will make, if each has many steps, or else 0.
-	RoundEnd, NextRoundEnd param.Version
-	// Waiting says that it waits for the servers or for other workers, so it is not stalled.
-	Waiting bool
-	// Ticks increases while the worker is active, also within a round. Only its changes matter.
-	Ticks uint64
-	// Loaded counts the rows that it has loaded under this term.
-	Loaded int64
-	// Spent is the time that it took under this term.
-	Spent param.WorkerTime
-	// Busy is how long its trainer has computed, for all its workers, in the rounds that it has finished under this
-	// term. Only full-batch methods measure it.
-	Busy time.Duration
-}
-
-// RangeStatus is the status of a range, as reported by its server.
-type RangeStatus struct {
-	// Range is its ID.
-	Range param.RangeID
-	// Era is that of the CreateRangesOrder that made it.
-	Era int
-	// Version is the number of rounds that it has applied.
-	Version param.Version
-	// Missing has the workers that have not yet contributed to the next version.
-	Missing []param.Worker
-	// Rows is the number of rows trained on so far, over all epochs.
-	Rows int64
-	// Loss is the sum of their losses.
-	Loss float64
-	// FirstTally is the number of earlier epochs that a heartbeat leaves out of Tallies, since the coordinator has
-	// them.
-	FirstTally int
-	// Tallies has the totals at the end of each epoch. In a heartbeat they begin with epoch FirstTally, counting from
-	// 0, and in rangeSet.status with the first.
-	Tallies []EpochTotals
-	// Pushed counts the bytes of values that workers have pushed, since this server has got the range.
-	Pushed int64
-	// Pulled counts those that they have pulled.
-	Pulled int64
-	// L2 is the current L2 strength of a method that selects it, and otherwise 0.
-	L2 float64
-	// Waited is for how long a response has waited for the range's replica.
-	Waited time.Duration
-}
-
-// EpochTotals are a range's cumulative row count and loss at the end of an epoch.
-type EpochTotals struct {
-	// Rows counts the rows of this epoch and all earlier ones.
-	Rows int64
-	// Loss is the sum of their losses.
-	Loss float64
-	// Step is the outcome of the epoch's pass, such as whether its step was accepted. It is nil unless a full-batch
-	// method reports it.
-	Step *Step
+// applyRemark logs a line of a user's own model. Nodes send it unasked, and it changes no scheduling. Of the warnings
+// with one code only the first counts, since many nodes may have the same cause.
+func applyRemark(m *Machine, from *member, r *parleyv1.Remark) {
+	message := r.Message
+	if r.Warning != "" {
+		if slices.ContainsFunc(m.nodeWarnings, func(w param.Warning) bool { return w.Code == r.Warning }) {
+			return
+		}
+		m.nodeWarnings = append(m.nodeWarnings, param.Warning{Code: r.Warning, Message: r.Message})
+		message = "warning: " + message
+	}
+	m.emit(Event{Kind: string(artifact.EventModel), Node: from.Node, Message: message})
 }

@@ -57,7 +57,7 @@ type Result struct {
 	// Objective is the mean loss of the training rows + l2/2 · ‖w‖² + l1 · ‖w‖₁.
 	Objective float64
 	// ModelStatistics are numbers about the saved model that only the hooks of its kind interpret, such as the share of
-	// each topic. See SaveModelResponse.
+	// each topic. See parleyv1.Saved.
 	ModelStatistics []float64
 	// Terms has the heaviest terms of each topic as JSON, for a topic model.
 	Terms []byte
@@ -113,9 +113,9 @@ func (p *jobParts) modelResult() Result {
 		Train:           p.data.train,
 		Test:            p.data.test,
 		Plan:            p.data.plan,
-		SHA256:          saved.SHA256,
-		ModelStatistics: saved.ModelStatistics,
-		Terms:           saved.Terms,
+		SHA256:          saved.GetSha256(),
+		ModelStatistics: saved.GetMeasured(),
+		Terms:           saved.GetTerms(),
 		Metrics:         p.model.metrics(),
 		Summaries:       p.model.sums,
 		Restarts:        p.recovery.restarts,
@@ -129,7 +129,7 @@ func (p *jobParts) modelResult() Result {
 	}
 	if sum := r.Summaries[plan.SetTrain]; sum != nil {
 		// Penalty is the value of the L2 and L1 terms at the saved weights.
-		r.Objective = sum.MeanLoss() + saved.Penalty
+		r.Objective = sum.MeanLoss() + saved.GetPenalty()
 	}
 	r.Warnings = append([]param.Warning{}, slices.Concat(p.job.KeyWarnings(), r.Train.Warnings, p.nodeWarnings)...)
 	if r.Test != nil {
@@ -201,7 +201,7 @@ func (t *trainingWorkflow) selfCheckInput() *selfcheck.Result {
 		Plan:          t.data.plan,
 		Summaries:     t.model.sums,
 		Hooks:         t.hooks,
-		Measured:      t.model.saved.ModelStatistics,
+		Measured:      t.model.saved.GetMeasured(),
 		NotConverged:  first.outcome().NotConverged,
 		Exhausted:     j.Method().Optimizer && epochs >= j.Run.Epochs,
 		Fixed:         t.trials.initialPlan == nil && epochs == j.Run.Epochs,

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // TestRepeats: whichever step a job loses again and again, it fails after maxRetries times, and says why.
@@ -102,7 +103,7 @@ func TestRestoreWithoutMemory(t *testing.T) {
 	f := running(t)
 	f.checkpoints.complete = []Checkpoint{{Dir: "a", Version: 1}, {Dir: "b", Version: 2}}
 	f.leave("s2")
-	f.Step(f.now, "s1", CreateRangesResponse{Era: f.ranges.era, Err: param.Errorf(param.Full, "out of memory")})
+	f.Step(f.now, "s1", &parleyv1.Created{Era: f.ranges.era, Fault: parleyv1.FaultOf(param.Errorf(param.Full, "out of memory"))})
 	f.failed("out of memory")
 	if c := f.Newest(); c == nil || c.Dir != "b" {
 		t.Errorf("the newest checkpoint is %v", c)

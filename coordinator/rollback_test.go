@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"google.golang.org/protobuf/testing/protocmp"
 
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan/scaling"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // running is a job of two servers and two trainers in training.
@@ -27,19 +29,19 @@ func running(t *testing.T, overrides ...string) *fixture {
 // reach tells that all ranges are at a version.
 func (f *fixture) reach(v param.Version) {
 	for _, id := range f.names {
-		var ranges []RangeStatus
+		var ranges []*parleyv1.RangeStatus
 		for _, r := range f.ranges.of(id) {
-			ranges = append(ranges, RangeStatus{Range: r, Era: f.ranges.era, Version: v})
+			ranges = append(ranges, &parleyv1.RangeStatus{Range: r, Era: f.ranges.era, Version: v})
 		}
 		if f.rules[id] != nil {
-			f.Step(f.now, id, NodeProgress{Ranges: ranges})
+			f.Step(f.now, id, &parleyv1.JobProgress{Ranges: ranges})
 		}
 	}
 	f.route()
 }
 
 // snapped answers the snapshots that are asked for.
-func (f *fixture) snapped(change func(*SnapshotResponse)) {
+func (f *fixture) snapped(change func(*parleyv1.Snapped)) {
 	f.settle()
 	for _, id := range f.names {
 		n := f.rules[id]
@@ -47,12 +49,12 @@ func (f *fixture) snapped(change func(*SnapshotResponse)) {
 			continue
 		}
 		for _, c := range n.snapshots {
-			s := SnapshotResponse{Checkpoint: c, Parts: map[param.RangeID][]byte{}}
+			s := &parleyv1.Snapped{Name: c.name(), Parts: map[param.RangeID][]byte{}}
 			for _, r := range f.ranges.of(id) {
 				s.Parts[r] = []byte{byte(r)}
 			}
 			if change != nil {
-				change(&s)
+				change(s)
 			}
 			f.Step(f.now, id, s)
 			f.route()
@@ -83,8 +85,15 @@ func TestCheckpoint(t *testing.T) {
 	}
 	f.pass(2 * time.Second)
 	f.snapped(nil)
-	want := []CommitCheckpointOrder{{Checkpoint: Checkpoint{Dir: "000000000003-job", Version: 3}, Parts: [][]byte{{0}, {1}}}}
-	if diff := cmp.Diff(want, f.commits); diff != "" {
+	if len(f.commits) != 1 {
+		t.Fatalf("the commits are %+v", f.commits)
+	}
+	want := Order{
+		To:         f.ranges.servers[0],
+		Message:    parleyv1.ToAgent(&parleyv1.Commit{Name: &parleyv1.CheckpointName{Dir: "000000000003-job", Version: 3}}),
+		Checkpoint: &CheckpointContents{Parts: [][]byte{{0}, {1}}},
+	}
+	if diff := cmp.Diff(want, f.commits[0], protocmp.Transform(), cmp.AllowUnexported(Order{})); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
 	}
 	f.pass(time.Minute)
@@ -210,7 +219,7 @@ func TestUnsaved(t *testing.T) {
 	}
 	f.reach(3)
 	f.pass(10 * time.Second)
-	f.snapped(func(s *SnapshotResponse) { s.Err = errors.New("no space left on device") })
+	f.snapped(func(s *parleyv1.Snapped) { s.Fault = parleyv1.FaultOf(errors.New("no space left on device")) })
 	unsaved(10 * time.Second)
 	f.pass(10 * time.Second)
 	unsaved(20 * time.Second)
@@ -235,12 +244,12 @@ func TestCheckpointMissed(t *testing.T) {
 	f := running(t)
 	f.reach(3)
 	f.pass(11 * time.Second)
-	f.snapped(func(s *SnapshotResponse) { s.Passed = true })
+	f.snapped(func(s *parleyv1.Snapped) { s.Passed = true })
 	var next []Checkpoint
 	for _, n := range f.rules {
 		for _, o := range n.inbox {
-			if o.Snapshot != nil {
-				next = append(next, o.Snapshot.Checkpoint)
+			if o.Message.GetSnapshot() != nil {
+				next = append(next, CheckpointNamed(o.Message.GetSnapshot().Name))
 			}
 		}
 		next = append(next, n.snapshots...)
@@ -256,7 +265,7 @@ func TestCheckpointFails(t *testing.T) {
 	f := running(t)
 	f.reach(3)
 	f.pass(11 * time.Second)
-	f.snapped(func(s *SnapshotResponse) { s.Err = errors.New("no space left on device") })
+	f.snapped(func(s *parleyv1.Snapped) { s.Fault = parleyv1.FaultOf(errors.New("no space left on device")) })
 	if m := f.message("failure"); !strings.Contains(m, "no space left on device; the job continues, there is none yet") {
 		t.Errorf("event %q", m)
 	}
@@ -299,17 +308,18 @@ func TestRewind(t *testing.T) {
 	f.reach(9)
 	terms := f.workers.all[0].term
 	f.leave("s2")
-	var made []CreateRangesOrder
+	var made []*parleyv1.Create
 	for _, o := range f.rules["s1"].inbox {
-		if o.Create != nil {
-			made = append(made, *o.Create)
+		if o.Message.GetCreate() != nil {
+			made = append(made, o.Message.GetCreate())
 		}
 	}
-	want := []CreateRangesOrder{{Era: 1, Floor: terms + 1, Ranges: []param.RangeID{0, 1}, From: &Checkpoint{Dir: "000000000006-job", Version: 6}}}
-	if diff := cmp.Diff(want, made); diff != "" {
+	want := []*parleyv1.Create{{Era: 1, Floor: terms + 1, Ranges: []*parleyv1.Range{{Range: 0}, {Range: 1}},
+		From: &parleyv1.CheckpointName{Dir: "000000000006-job", Version: 6}}}
+	if diff := cmp.Diff(want, made, protocmp.Transform()); diff != "" {
 		t.Fatalf("-want +got\n%s", diff)
 	}
-	f.Step(f.now, "s1", NodeProgress{Ranges: []RangeStatus{{Range: 0, Era: 0, Version: 9}}})
+	f.Step(f.now, "s1", &parleyv1.JobProgress{Ranges: []*parleyv1.RangeStatus{{Range: 0, Era: 0, Version: 9}}})
 	if s := f.Status(f.now); s.Phase != Recovering || s.Version != 6 || s.Owner != "s1" {
 		t.Errorf("status %+v", s)
 	}
@@ -360,13 +370,13 @@ func TestDamagedCheckpoint(t *testing.T) {
 	newest := f.Newest().Version
 	f.leave("s2")
 	f.rules["s1"].inbox = nil
-	f.Step(f.now, "s1", CreateRangesResponse{f.ranges.era, param.Errorf(param.Corrupt, "part-0: block 3")})
+	f.Step(f.now, "s1", &parleyv1.Created{Era: f.ranges.era, Fault: parleyv1.FaultOf(param.Errorf(param.Corrupt, "part-0: block 3"))})
 	f.route()
 	if m := f.message("failure"); !strings.Contains(m, "part-0: block 3") || f.Newest().Version >= newest {
 		t.Errorf("event %q, newest %+v", m, f.Newest())
 	}
 	f.rules["s1"].inbox = nil
-	f.Step(f.now, "s1", CreateRangesResponse{f.ranges.era, param.Errorf(param.Corrupt, "part-0: block 4")})
+	f.Step(f.now, "s1", &parleyv1.Created{Era: f.ranges.era, Fault: parleyv1.FaultOf(param.Errorf(param.Corrupt, "part-0: block 4"))})
 	f.route()
 	if f.Newest() != nil {
 		t.Fatalf("newest %+v", f.Newest())

@@ -4,7 +4,7 @@ package coordinator
 // rejected, and heartbeats. The rounds themselves never wait for the coordinator. The states of a worker that these
 // responses change are in workerset.go and workers.go.
 //
-// Machine.Step calls each apply method with the node that has sent the response. A worker is unassigned, fencing (the
+// Machine.Step calls each apply function with the node that has sent the response. A worker is unassigned, fencing (the
 // servers raise its term), assigned, releasing (its trainer is to give it up after the current round, so that it can
 // move), or finished. The workflow's progress has two rounds: target, before which all workers end, and pause, an
 // earlier one at which they wait for a validation, or 0. A cut is a target that run.time_limit has brought forward. A
@@ -17,18 +17,20 @@ import (
 
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
-// apply assigns the workers whose terms all servers have raised. A server that rejects a fence counts as lost. The job
-// fails instead if that has happened limits.Tries times since training last resumed, or if the server is full.
+// applyFenced assigns the workers whose terms all servers have raised. A server that rejects a fence counts as lost.
+// The job fails instead if that has happened limits.Tries times since training last resumed, or if the server is full.
 // Tries is 4 by default.
-func (f FenceResponse) apply(m *Machine, from *member) {
-	if f.Err != nil {
+func applyFenced(m *Machine, from *member, f *parleyv1.Fenced) {
+	err := f.Fault.Err()
+	if err != nil {
 		m.recovery.rejectedFences++
-		if m.recovery.rejectedFences >= m.limits.Tries || param.KindOf(f.Err) == param.Full {
-			m.fail(fmt.Errorf("parameter server %s: %w", from.Node, f.Err))
+		if m.recovery.rejectedFences >= m.limits.Tries || param.KindOf(err) == param.Full {
+			m.fail(fmt.Errorf("parameter server %s: %w", from.Node, err))
 		} else if m.workers.any(fencing) { // else the response is from an earlier era
-			m.recovery.loseServer(from.Node, f.Err.Error())
+			m.recovery.loseServer(from.Node, err.Error())
 		}
 		return
 	}
@@ -43,9 +45,10 @@ func (f FenceResponse) apply(m *Machine, from *member) {
 	}
 }
 
-// apply restarts a worker that has failed or was released for a move, and otherwise notes that it has finished. The
-// workflow hears of finished workers, and of a model that has diverged.
-func (e WorkerEnded) apply(m *Machine, from *member) {
+// applyWorkerEnd restarts a worker that has failed or was released for a move, and otherwise notes that it has
+// finished. The workflow hears of finished workers, and of a model that has diverged.
+func applyWorkerEnd(m *Machine, from *member, e *parleyv1.WorkerEnd) {
+	err := e.Fault.Err()
 	// w is nil if the worker is no longer on this node under this term, so that the response is out of date.
 	w := m.workers.findHosted(from.Node, e.Worker, e.Term)
 	if w == nil {
@@ -55,19 +58,18 @@ func (e WorkerEnded) apply(m *Machine, from *member) {
 	w.status.Round = e.Round
 	switch p := m.flow.progress(); {
 	// Do not add e.Round to the message: the error names the earlier round in which the model diverged.
-	case param.KindOf(e.Err) == param.Diverged:
+	case param.KindOf(err) == param.Diverged:
 		// A formula is a loss that the user has written as an expression.
 		if m.job.Model.Loss.Formula() != nil {
-			e.Err = fmt.Errorf("%w; or model.loss.expression is NaN or infinite for some row: %s",
-				e.Err, objective.DomainAdvice)
+			err = fmt.Errorf("%w; or model.loss.expression is NaN or infinite for some row: %s",
+				err, objective.DomainAdvice)
 		}
-		e.Err = m.errorAt(from.Node, fmt.Errorf("worker %d: %w", w.id, e.Err))
-		m.flow.handle(from, e)
-	case e.Err != nil:
+		m.flow.handle(from, divergence{m.errorAt(from.Node, fmt.Errorf("worker %d: %w", w.id, err))})
+	case err != nil:
 		// failed has the worker restarted. It returns an error instead if a retry cannot help, or if there have been
 		// too many.
-		if err := m.workers.failed(w, e.Round, e.Err); err != nil {
-			m.fail(err)
+		if fatal := m.workers.failed(w, e.Round, err); fatal != nil {
+			m.fail(fatal)
 		}
 	// A released worker is fenced again if it is moving. One that was released at a cut or a pause has finished, unless
 	// that cut or pause no longer applies.
@@ -82,6 +84,9 @@ func (e WorkerEnded) apply(m *Machine, from *member) {
 	}
 }
 
+// divergence tells the workflow that a worker has found NaN or infinity in the model.
+type divergence struct{ err error }
+
 // isTransient reports whether a retry may succeed. Errors of the data, the model or a server's memory would recur.
 func isTransient(err error) bool {
 	switch param.KindOf(err) {
@@ -91,19 +96,19 @@ func isTransient(err error) bool {
 	return true
 }
 
-// apply records a heartbeat, and logs completed epochs and the end of a stall.
-func (p NodeProgress) apply(m *Machine, from *member) {
+// applyJobProgress records a heartbeat, and logs completed epochs and the end of a stall.
+func applyJobProgress(m *Machine, from *member, p *parleyv1.JobProgress) {
+	err := p.Fault.Err()
 	// A full node leaves the parameters intact, so they are still worth a checkpoint.
-	if param.KindOf(p.Err) == param.Full {
-		m.checkpoints.failAfterCheckpoint(p.Err)
-	} else if p.Err != nil { // after a panic, the node's ranges cannot be trusted
-		m.fail(p.Err)
+	if param.KindOf(err) == param.Full {
+		m.checkpoints.failAfterCheckpoint(err)
+	} else if err != nil { // after a panic, the node's ranges cannot be trusted
+		m.fail(err)
 	}
 	if m.over() {
 		return
 	}
-	// Store says why the node waits for a data store, if it does. Saved is the share of the model that it has written.
-	from.store = p.Store
+	// Saved is the share of the model that the node has written.
 	from.saved = p.Saved
 	// While some node computes, the timeouts within a round do not expire.
 	if p.Computing {
@@ -140,8 +145,15 @@ func (p NodeProgress) apply(m *Machine, from *member) {
 	}
 }
 
-// apply only logs the rejection, since the worker has a new owner already.
-func (r WorkerRejected) apply(m *Machine, from *member) {
+// SetStoreWait records why a node waits for an object store or a similar service, or with "" that it does not.
+func (d *jobContext) SetStoreWait(node param.NodeID, why string) {
+	if x := d.members.find(node); x != nil {
+		x.store = why
+	}
+}
+
+// applyRefused only logs the rejection, since the worker has a new owner already.
+func applyRefused(m *Machine, from *member, r *parleyv1.Refused) {
 	m.emit(Event{
 		Kind:    "fenced",
 		Node:    from.Node,

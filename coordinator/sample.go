@@ -22,6 +22,7 @@ import (
 	"parley/internal/plan"
 	"parley/internal/plan/choice"
 	"parley/internal/process/panics"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // startSampling has one trainer compute the statistics by which rows are standardized, and another the
@@ -48,7 +49,7 @@ func (x *fitter) startSampling(train, test *plan.Manifest) {
 	x.advance()
 	for _, node := range x.placement.readers() {
 		if x.units.on(node) == 0 {
-			x.send(node, fitOrder([]plan.Unit{}))
+			x.send(node, new(parleyv1.Fit))
 		}
 	}
 }

@@ -30,10 +30,10 @@ func TestTuningRounds(t *testing.T) {
 			}
 		}
 		for _, o := range orders {
-			for i, u := range o.Fit {
+			for i, u := range unitsToFit(o) {
 				var round plan.TuningRound
-				if err := json.Unmarshal(o.Inputs[i], &round); err != nil || round.Units != units || len(round.Trials) != trials {
-					t.Fatalf("got the round %s (%v), want %d units and %d trials", o.Inputs[i], err, units, trials)
+				if err := json.Unmarshal(o.Message.GetFit().Results[i], &round); err != nil || round.Units != units || len(round.Trials) != trials {
+					t.Fatalf("got the round %s (%v), want %d units and %d trials", o.Message.GetFit().Results[i], err, units, trials)
 				}
 				nodes = append(nodes, o.To)
 				f.Step(f.now, o.To, FitResponse{Unit: u, Fit: []byte(result(u.Number))})

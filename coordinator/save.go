@@ -4,7 +4,7 @@ package coordinator
 // is stored with the model, and orders one node to collect the ranges and write it. That node's response ends the job.
 //
 // The evaluation has a metric.Summary for each set of rows (train, holdout, test): the sums from which its metrics
-// follow. The same SaveModelOrder has three other uses, which do not end the job. With Compare, the node measures the
+// follow. The same order Save has three other uses, which do not end the job. With Compare, the node measures the
 // model beside the output's current version, for run.publish. With MeasureOnly, it returns only the statistics of the
 // model of the first fit of data.refit, which is followed by a second fit on all rows. With Ahead, it begins to write
 // early. A member with Home is the coordinator's own node.
@@ -20,6 +20,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/plan/choice"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // modelSaver holds the final evaluation, and has the model written.
@@ -35,8 +36,8 @@ type modelSaver struct {
 	intervals *conformal.Calibration
 	// saver is the node that got the last order, to write or to compare the model.
 	saver Member
-	// saved is its response, once the model is written.
-	saved SaveModelResponse
+	// saved is its response, once the model is written, and nil before.
+	saved *parleyv1.Saved
 	// trainers has the address of each worker's trainer, if the workers hold parts of the model, such as the users'
 	// vectors of als. Otherwise it is nil.
 	trainers []string
@@ -47,7 +48,7 @@ type modelSaver struct {
 	// lostParts counts how often a trainer has failed to deliver its part of the model, or to compare it.
 	lostParts int
 
-	// comparing says that the pending order is SaveModelOrder.Compare.
+	// comparing says that the pending order is parleyv1.Save.Compare.
 	comparing bool
 	// comparison is the result of that order, or nil.
 	comparison *artifact.Comparison
@@ -119,21 +120,20 @@ func (o *modelSaver) askToSave() {
 	if home := slices.IndexFunc(o.members, func(x *member) bool { return x.Home }); home >= 0 {
 		saver = o.members[home]
 	}
-	o.sendOrder(saver)
+	o.ask(saver)
 }
 
-// sendOrder asks a node to write, measure or compare the model, as the fields of o say.
-func (o *modelSaver) sendOrder(saver *member) {
+// ask has a node write, measure or compare the model, as the fields of o say.
+func (o *modelSaver) ask(saver *member) {
 	o.saver = saver.Member
-	o.send(saver.Node, Order{Save: &SaveModelOrder{
-		Servers:     o.ranges.addresses(),
-		Trainers:    o.trainers,
-		Metrics:     o.metrics(),
-		MeasureOnly: o.measureOnly && !o.comparing,
-		Compare:     o.comparing,
-		Era:         o.ranges.era,
-		Home:        saver.Home,
-	}})
+	order := NewOrder(&parleyv1.Save{
+		Ranges:   o.ranges.addresses(),
+		Trainers: o.trainers,
+		Compare:  o.comparing,
+		Era:      o.ranges.era,
+	})
+	order.Model = ModelRequest{Metrics: o.metrics(), MeasureOnly: o.measureOnly && !o.comparing, Home: saver.Home}
+	o.sendOrder(saver.Node, order)
 }
 
 // saveAhead has the coordinator's node begin to write the final parameters while they are evaluated, since all other
@@ -148,12 +148,9 @@ func (o *modelSaver) saveAhead() {
 	)
 	home := slices.IndexFunc(o.members, func(x *member) bool { return x.Home })
 	if keys := o.data.plan.Keys; !o.aheadSent && home >= 0 && keys >= leastKeys && keys <= mostKeys {
-		o.send(o.members[home].Node, Order{Save: &SaveModelOrder{
-			Servers: o.ranges.addresses(),
-			Era:     o.ranges.era,
-			Ahead:   true,
-			Home:    true,
-		}})
+		order := NewOrder(&parleyv1.Save{Ranges: o.ranges.addresses(), Era: o.ranges.era, Ahead: true})
+		order.Model.Home = true
+		o.sendOrder(o.members[home].Node, order)
 	}
 	o.aheadSent = true
 }
@@ -167,27 +164,28 @@ func describeMetrics(set plan.Set, metrics map[string]float64) string {
 	return text
 }
 
-// apply ends the job when its model is written. The workflow gets the responses that only measure or compare the model,
-// and the errors after which it must be evaluated again. Other errors fail the job after a last checkpoint.
-func (s SaveModelResponse) apply(m *Machine, from *member) {
+// applySaved ends the job when its model is written. The workflow gets the responses that only measure or compare the
+// model, and the errors after which it must be evaluated again. Other errors fail the job after a last checkpoint.
+func applySaved(m *Machine, from *member, s *parleyv1.Saved) {
+	err := s.Fault.Err()
 	switch {
 	case m.phase != Saving || from.Node != m.model.saver.Node:
-	case s.Err == nil && m.model.comparing != (s.Comparison != nil): // it answers an order that has been repeated
+	case err == nil && m.model.comparing != (len(s.Comparison) > 0): // it answers an order that has been repeated
 	// An error is transient unless it lies in the data, the model or a server's memory. Tries bounds the retries.
-	case m.model.comparing && s.Err != nil && isTransient(s.Err) && m.model.lostParts < m.limits.Tries:
+	case m.model.comparing && err != nil && isTransient(err) && m.model.lostParts < m.limits.Tries:
 		m.model.lostParts++
-		m.logf("failure", from.Node, "measure the model for run.publish: %v; the model is evaluated again", s.Err)
+		m.logf("failure", from.Node, "measure the model for run.publish: %v; the model is evaluated again", err)
 		m.flow.handle(from, s)
-	case m.model.comparing && s.Err != nil:
-		err := fmt.Errorf("measure the model for run.publish: %w", s.Err)
+	case m.model.comparing && err != nil:
+		err = fmt.Errorf("measure the model for run.publish: %w", err)
 		m.checkpoints.failAfterCheckpoint(m.errorAt(from.Node, err))
 	// A trainer has not delivered its part of the model. Evaluating again rebuilds that part.
-	case param.KindOf(s.Err) == param.NotOwner && m.model.trainers != nil && m.model.lostParts < m.limits.Tries:
+	case param.KindOf(err) == param.NotOwner && m.model.trainers != nil && m.model.lostParts < m.limits.Tries:
 		m.model.lostParts++
-		m.logf("failure", from.Node, "write the model: %v; the model is evaluated again", s.Err)
+		m.logf("failure", from.Node, "write the model: %v; the model is evaluated again", err)
 		m.flow.handle(from, s)
-	case s.Err != nil:
-		m.checkpoints.failAfterCheckpoint(m.errorAt(from.Node, fmt.Errorf("write the model: %w", s.Err)))
+	case err != nil:
+		m.checkpoints.failAfterCheckpoint(m.errorAt(from.Node, fmt.Errorf("write the model: %w", err)))
 	case m.model.measureOnly || m.model.comparing:
 		m.flow.handle(from, s)
 	default:
@@ -201,7 +199,7 @@ func (s SaveModelResponse) apply(m *Machine, from *member) {
 			}
 			verdict = r.Publication
 		}
-		m.emit(Event{Kind: "saved", Node: from.Node, ModelSHA256: s.SHA256, Message: "model " + s.SHA256})
+		m.emit(Event{Kind: "saved", Node: from.Node, ModelSHA256: s.Sha256, Message: "model " + s.Sha256})
 		if verdict != nil {
 			t.announceVerdict(verdict)
 		}

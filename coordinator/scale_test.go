@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // scale bounds the job's nodes and lets everything settle.
@@ -173,16 +174,16 @@ func TestNoModelWhileARangeMoves(t *testing.T) {
 	for f.one("s2") {
 	}
 	var from param.NodeID
-	var yield *MoveRangeOrder
+	var yield *parleyv1.Yield
 	for busy := true; busy; {
 		busy = false
 		for _, id := range f.names {
 			n := f.rules[id]
 			n.inbox = slices.DeleteFunc(n.inbox, func(o Order) bool {
-				if o.Yield != nil {
-					from, yield = id, o.Yield
+				if o.Message.GetYield() != nil {
+					from, yield = id, o.Message.GetYield()
 				}
-				return o.Yield != nil
+				return o.Message.GetYield() != nil
 			})
 			busy = f.one(id) || busy
 		}
@@ -190,7 +191,7 @@ func TestNoModelWhileARangeMoves(t *testing.T) {
 	if yield == nil || f.Phase() != Evaluating {
 		t.Fatalf("phase %s, with the move %v", f.Phase(), yield)
 	}
-	f.Step(f.now, from, MoveRangeResponse{yield.Range, nil})
+	f.Step(f.now, from, &parleyv1.Yielded{Range: yield.Range})
 	f.route()
 	f.done()
 }

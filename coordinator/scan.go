@@ -7,18 +7,18 @@ package coordinator
 //
 // A manifest describes a dataset: its files, splits, rows and columns. A listing is a manifest that has little more
 // than the files and their splits. A work unit is here a run of splits that one trainer scans, and the readers are the
-// trainers that the job's limits allow for that. Units of scanning, fitting and scoring all travel in Order.Fit
-// (fitOrder) and come back as a FitResponse, whose field Fit has the encoded result. So this file also has the method
+// trainers that the job's limits allow for that. Units of scanning, fitting and scoring all travel in an order Fit
+// (fitOrder) and come back as a FitResponse, whose field Fit has the encoded result. So this file also has the function
 // that applies a FitResponse in all three phases.
 
 import (
-	"cmp"
 	"math"
 	"slices"
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // dataScan has the trainers find the rows of a dataset.
@@ -30,7 +30,7 @@ type dataScan struct {
 	// when that node is lost.
 	scanner param.NodeID
 	// shared has the listings that all trainers scan, with their results so far. It is nil before and after that.
-	shared *ScanOrder
+	shared *Listings
 }
 
 // active returns the scanner if it is at work, or "".
@@ -72,7 +72,11 @@ func (c *dataScan) advance(p *Placement) {
 	}
 	c.scanner = p.pick(trainers)
 	// An empty order has the scanner list the files. One with the results of the units has it assemble the manifests.
-	c.send(c.scanner, Order{Scan: cmp.Or(c.shared, &ScanOrder{})})
+	o := NewOrder(new(parleyv1.Scan))
+	if c.shared != nil {
+		o.Listings = *c.shared
+	}
+	c.sendOrder(c.scanner, o)
 }
 
 // share has all trainers scan the units of listings. A node's capacity is the number and the speed of its cores.
@@ -92,7 +96,7 @@ func (c *dataScan) share(train, test *plan.Manifest, readers []param.NodeID) {
 		return &SharedScan{Listing: listing, Results: make([][]byte, listing.ScanUnits())}
 	}
 	c.scanner = ""
-	c.shared = &ScanOrder{Train: share(plan.SetScanTrain, train), Test: share(plan.SetScanTest, test)}
+	c.shared = &Listings{Train: share(plan.SetScanTrain, train), Test: share(plan.SetScanTest, test)}
 }
 
 // joinParts returns the splits of a listing, with fewer parts of the files that are divided by rows if so many equal
@@ -142,9 +146,9 @@ func (c *dataScan) keep(u plan.Unit, result []byte) {
 	}
 }
 
-// apply shares a listing, or passes the manifests to the workflow. An error fails the job, since another node would
-// read the same data.
-func (s ScanResponse) apply(m *Machine, from *member) {
+// applyScanned shares a listing, or passes the manifests to the workflow. An error fails the job, since another node
+// would read the same data.
+func applyScanned(m *Machine, from *member, s ScanResponse) {
 	if from.Node != m.scan.active() {
 		return
 	}
@@ -200,9 +204,9 @@ func (m *Machine) Scans() (train, test *plan.Manifest) {
 	return nil, nil
 }
 
-// apply finishes the units that a trainer has read, or has one distributed again after a transient error. The results
-// of the scan are kept here, and those of other units go to the workflow.
-func (f FitResponse) apply(m *Machine, from *member) {
+// applyFitted finishes the units that a trainer has read, or has one distributed again after a transient error. The
+// results of the scan are kept here, and those of other units go to the workflow.
+func applyFitted(m *Machine, from *member, f FitResponse) {
 	// The response is obsolete if its sender no longer has the unit, or if the job has left the phase of such units.
 	u := m.units.findHeld(f.Unit, from.Node)
 	if u == nil || m.phase != Fitting && m.phase != Scoring && !u.Set.IsScan() {

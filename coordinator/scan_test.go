@@ -25,7 +25,7 @@ func (f *fixture) scanAll(node param.NodeID) (numbers []int) {
 	orders := f.rules[node].inbox
 	f.rules[node].inbox = nil
 	for _, o := range orders {
-		for _, u := range o.Fit {
+		for _, u := range unitsToFit(o) {
 			numbers = append(numbers, u.Number)
 			f.Step(f.now, node, FitResponse{Unit: u, Fit: fmt.Appendf(nil, "%d by %s", u.Number, node)})
 		}
@@ -49,10 +49,10 @@ func TestSharedScan(t *testing.T) {
 	}
 	f.leave(string(f.scan.scanner))
 	order := f.sent[len(f.sent)-1]
-	if order.Scan == nil || order.Scan.Train == nil || order.To != f.scan.scanner || f.Phase() != Scanning {
+	if order.Message.GetScan() == nil || order.Listings.Train == nil || order.To != f.scan.scanner || f.Phase() != Scanning {
 		t.Fatalf("phase %s, order %+v", f.Phase(), order)
 	}
-	if got, want := fmt.Sprintf("%s", order.Scan.Train.Results), "[0 by t1 1 by t2 2 by t2 3 by t2 4 by t1 5 by t2]"; got != want {
+	if got, want := fmt.Sprintf("%s", order.Listings.Train.Results), "[0 by t1 1 by t2 2 by t2 3 by t2 4 by t1 5 by t2]"; got != want {
 		t.Errorf("results %s, want %s", got, want)
 	}
 	f.run(Training)

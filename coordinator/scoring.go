@@ -5,16 +5,18 @@ package coordinator
 //
 // Such a job is called a task. It predicts or evaluates in passes, which trainers plan: a plan.Pass has a number of
 // units, pieces of work that any trainer can run, and a state that the coordinator does not read. The units of a pass
-// are those of plan.SetPass, and planning the next one is the single unit of plan.SetNextPass. Both are sent in
-// Order.Fit and answered by a FitResponse, although nothing is fitted. A manifest describes a dataset's files and rows.
+// are those of plan.SetPass, and planning the next one is the single unit of plan.SetNextPass. Both are sent in an
+// order Fit and answered by a FitResponse, although nothing is fitted. A manifest describes a dataset's files and rows.
 
 import (
 	"encoding/json"
 	"fmt"
 	"time"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // scoringWorkflow applies models to a dataset (job.Task). After the scan, one trainer plans a pass,
@@ -36,14 +38,6 @@ type scoringWorkflow struct {
 	left int
 	// planning says that the next pass is being planned.
 	planning bool
-}
-
-// TaskInput is what the units of a task are given.
-type TaskInput struct {
-	// State is plan.Pass.State of the current pass, and nil before the first.
-	State []byte
-	// Results has the results of that pass's units. It is set only for planning the next pass.
-	Results [][]byte
 }
 
 // maxPassUnits bounds what a trainer may ask the coordinator to keep track of. It guards against a malformed response,
@@ -80,12 +74,14 @@ func (t *scoringWorkflow) advance() {
 		t.units.reset()
 		t.units.push(plan.SetNextPass, 0, 0)
 	}
-	input := &TaskInput{State: t.pass.State}
-	if t.planning {
-		input.Results = t.results
-	}
 	// The readers are the trainers that the job may use. Each gets its units in an order that this function makes.
-	t.units.distribute(t.placement.readers(), func(list []plan.Unit) Order { return Order{Fit: list, Task: input} })
+	t.units.distribute(t.placement.readers(), func(list []plan.Unit) Order {
+		fit := &parleyv1.Fit{Units: buffer.Map(list, parleyv1.UnitOf), State: t.pass.State}
+		if t.planning {
+			fit.Results = t.results
+		}
+		return NewOrder(fit)
+	})
 }
 
 // finishUnit keeps the result of a unit. If that unit has planned the next pass, it begins the pass or ends the job.

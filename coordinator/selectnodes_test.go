@@ -22,9 +22,9 @@ func TestAsksFewNodes(t *testing.T) {
 		servers, trainers = map[param.NodeID]bool{}, map[param.NodeID]bool{}
 		for _, o := range f.sent {
 			switch {
-			case o.Probe != nil, o.Create != nil:
+			case o.Message.GetProbe() != nil, o.Message.GetCreate() != nil:
 				servers[o.To] = true
-			case o.Prepare != nil:
+			case o.Message.GetPrepare() != nil:
 				trainers[o.To] = true
 			}
 		}

@@ -24,6 +24,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/stream/streamjob"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // streamWorkflow trains on a stream (docs/adr/0041-streams.md). Ahead of training, a trainer divides the stream into
@@ -40,7 +41,7 @@ type streamWorkflow struct {
 	// checkpointsSearched says that a server has searched for the checkpoints of earlier jobs or coordinators.
 	checkpointsSearched bool
 	// era is the first era of the ranges under this coordinator.
-	era int
+	era int64
 	// retryAt is the earliest time of the next step, after the source was unavailable.
 	retryAt time.Time
 	// quarantine has the latest bad rows, at most statusBadRows of them.
@@ -85,16 +86,14 @@ func (s *streamWorkflow) handle(from *member, r Response) {
 		s.dispatchResponse(from, r)
 	case ProbeStorageResponse:
 		s.probed(from, r)
-	case CommitCheckpointResponse:
+	case *parleyv1.Committed:
 		s.checkpointed(from.Node)
-	case WorkerEnded:
-		if r.Err != nil {
-			s.ranges.failDiverged(r.Err)
-		} else {
-			// A worker may end before the step's last round, as when its method has converged. until then becomes the
-			// round that the ranges really reach.
-			s.until = min(s.until, r.Round)
-		}
+	case divergence:
+		s.ranges.failDiverged(r.err)
+	case *parleyv1.WorkerEnd:
+		// A worker may end before the step's last round, as when its method has converged. until then becomes the round
+		// that the ranges really reach.
+		s.until = min(s.until, r.Round)
 	}
 }
 
@@ -103,7 +102,7 @@ func (s *streamWorkflow) handle(from *member, r Response) {
 // reads them.
 func (s *streamWorkflow) progress() progress {
 	p := progress{
-		learned:     EpochTotals{Rows: s.learned.Total.Rows},
+		learned:     lossTotals{Rows: s.learned.Total.Rows},
 		continued:   true,
 		holdsRanges: s.publish.holdsRanges(),
 	}
@@ -133,9 +132,6 @@ type StreamResponse struct {
 	// Err is why the order has failed, or nil.
 	Err error
 }
-
-// apply leaves the response to the workflow.
-func (r StreamResponse) apply(m *Machine, from *member) { m.flow.handle(from, r) }
 
 // rewind drops the step and the publication in progress, and returns to the position of the newest checkpoint. Without
 // one it returns to the start of the stream, unless there has been a checkpoint, which fails the job. The Machine calls

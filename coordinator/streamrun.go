@@ -155,10 +155,10 @@ func (s *streamRun) ticket() uint64 {
 }
 
 // ask sends an order under a new ticket, and returns the request that awaits its response.
-func (s *streamRun) ask(node param.NodeID, o StreamOrder) streamRequest {
-	o.Ticket = s.ticket()
-	s.send(node, Order{Stream: &o})
-	return streamRequest{node, o.Ticket}
+func (s *streamRun) ask(node param.NodeID, o Order) streamRequest {
+	o.Stream.Ticket = s.ticket()
+	s.sendOrder(node, o)
+	return streamRequest{node, o.Stream.Ticket}
 }
 
 // checkpoint begins a checkpoint between two steps, if one is due or needed. It reports whether the newest

@@ -95,7 +95,7 @@ func (c *streamSource) cutAhead() {
 		cut := &streamjob.Cut{Number: tip.Segment, From: tip.Position, End: s.End}
 		// These are upper limits. They grow with the rows so far, so that a young model is measured and updated often.
 		cut.Rows, cut.Bytes = c.data.plan.SegmentLimit(tip.Scanned)
-		c.request = c.run.ask(trainers[0], StreamOrder{Order: streamjob.Order{Cut: cut}})
+		c.request = c.run.ask(trainers[0], streamOrder(streamjob.Order{Cut: cut}))
 	}
 }
 
@@ -153,7 +153,7 @@ func (c *streamSource) segmentCut(from *member, r StreamResponse) {
 	s.Log = append(s.Log, e)
 	for _, node := range c.placement.trainers() {
 		if node != from.Node {
-			c.send(node, Order{Stream: &StreamOrder{Order: streamjob.Order{Prefetch: &e.Entry}}})
+			c.sendOrder(node, streamOrder(streamjob.Order{Prefetch: &e.Entry}))
 		}
 	}
 }

@@ -27,6 +27,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/stream/streamjob"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 const (
@@ -61,7 +62,7 @@ func (s *streamWorkflow) open() {
 	case !s.checkpointsSearched && b.probeWriter == "" && len(servers) > 0:
 		servers[0].storage = storageProbing
 		b.probeWriter = servers[0].Node
-		s.send(b.probeWriter, Order{Probe: &ProbeStorageOrder{Write: true, Find: true, Restart: s.Restart}})
+		s.send(b.probeWriter, &parleyv1.Probe{Write: true, Find: true, Restart: s.Restart})
 	// There is nothing to resume, so a trainer is asked for the head, unless a response is still awaited (open), or the
 	// pause after the last one lasts (next). Once s.Head is known, the same rows are fitted again, without waiting for
 	// more.
@@ -70,7 +71,7 @@ func (s *streamWorkflow) open() {
 		if s.Head == nil && s.awaitsHead() {
 			fit.MinRows = enoughHeadRows
 		}
-		s.source.request = s.ask(s.placement.pick(s.placement.readers()), StreamOrder{Order: streamjob.Order{Fit: fit}})
+		s.source.request = s.ask(s.placement.pick(s.placement.readers()), streamOrder(streamjob.Order{Fit: fit}))
 	}
 }
 

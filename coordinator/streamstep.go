@@ -71,12 +71,12 @@ func (s *streamWorkflow) runStep() {
 		// Each trainer that has opened the data is told the step once, before any order that refers to it.
 		if x.trainer == prepared && x.step != step.ticket {
 			x.step = step.ticket
-			s.send(x.Node, Order{Stream: &StreamOrder{Order: streamjob.Order{Ticket: step.ticket, Step: &step.order}}})
+			s.sendOrder(x.Node, streamOrder(streamjob.Order{Ticket: step.ticket, Step: &step.order}))
 		}
 	}
 	if !step.trains {
 		score := func(units []plan.Unit) Order {
-			return Order{Stream: &StreamOrder{Order: streamjob.Order{Ticket: step.ticket, Score: units}}}
+			return streamOrder(streamjob.Order{Ticket: step.ticket, Score: units})
 		}
 		// distribute returns true only once all units are done.
 		if !s.units.distribute(s.placement.trainers(), score) || !s.beginRounds(step) {

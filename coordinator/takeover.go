@@ -20,6 +20,7 @@ import (
 	"parley/internal/job/kind"
 	"parley/internal/param"
 	"parley/internal/plan"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // PersistentState is what the coordinator stores about a job so that it can continue after a restart. The nodes report
@@ -32,7 +33,7 @@ type PersistentState struct {
 	// to 0.3.0 have stored none.
 	Rules int `json:",omitempty"`
 	// Era counts how often the ranges have been made anew.
-	Era int
+	Era int64
 	// Servers has the server of each range.
 	Servers []param.NodeID
 	// Trainers are those that could host workers. The next coordinator waits for them.
@@ -66,7 +67,7 @@ type PersistentState struct {
 	FirstFit *FirstFit `json:",omitempty"`
 	// Quarantined says that the bad rows have been logged.
 	Quarantined bool `json:",omitempty"`
-	// NodeWarnings are those that nodes have sent in a NodeRemark.
+	// NodeWarnings are those that nodes have sent in a parleyv1.Remark.
 	NodeWarnings []param.Warning `json:",omitempty"`
 	// Restarts counts the losses of nodes with work, and of stalled workers.
 	Restarts int
@@ -126,21 +127,6 @@ type finishedJob struct {
 	slices []TimeSlice
 	// lanes are those of the Timeline.
 	lanes Lanes
-}
-
-// NodeInventory lists the ranges and workers that a node still has from an earlier session. Nodes report it
-// to a coordinator that takes the job over.
-type NodeInventory struct {
-	// Any says that the node has state of the job.
-	Any bool
-	// Era is that of its ranges.
-	Era int
-	// Ranges has the IDs of its ranges and replicas.
-	Ranges []param.RangeID
-	// Prepared says that it has opened the data, and can host workers.
-	Prepared bool
-	// Workers are those that it runs.
-	Workers []WorkerStatus
 }
 
 // State returns the state to persist.
@@ -240,7 +226,7 @@ func recoverWith(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, no
 		deadline:      now.Add(limits.Takeover),
 		earlyDeadline: now.Add(limits.Return),
 		leftIn:        s.Phase,
-		inventories:   map[param.NodeID]NodeInventory{},
+		inventories:   map[param.NodeID]*parleyv1.Holding{},
 	}
 	if mode != adoptWork {
 		return m
@@ -282,7 +268,8 @@ func (m *Machine) Restart(now time.Time) *Machine {
 	return next
 }
 
-// TakingOver reports whether the machine expects a NodeInventory from each node.
+// TakingOver reports whether the machine expects a parleyv1.Holding from each node, which is nil for one that has
+// nothing of the job.
 func (m *Machine) TakingOver() bool { return m.takeover != nil }
 
 // Absent returns the nodes that the machine waits for while it takes the job over.
@@ -298,7 +285,7 @@ func (m *Machine) Absent() []param.NodeID {
 func (m *Machine) Gone(now time.Time, node param.NodeID) {
 	if slices.Contains(m.Absent(), node) {
 		m.now = now
-		m.takeover.inventories[node] = NodeInventory{}
+		m.takeover.inventories[node] = nil
 		m.advance()
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // restarted is the same job under a coordinator that was away: nodes that are
@@ -21,9 +22,9 @@ func (f *fixture) restarted(register func(param.NodeID) bool) {
 			continue
 		}
 		n.inbox = nil
-		h := NodeInventory{Any: true, Era: old.ranges.era, Ranges: old.ranges.of(id), Prepared: old.members.find(id).trainer == prepared}
+		h := &parleyv1.Holding{Era: old.ranges.era, Ranges: old.ranges.of(id), Prepared: old.members.find(id).trainer == prepared}
 		for w, term := range n.terms {
-			h.Workers = append(h.Workers, WorkerStatus{Worker: w, Term: term})
+			h.Workers = append(h.Workers, &parleyv1.WorkerStatus{Worker: w, Term: term})
 		}
 		x := old.members.find(id).Member
 		f.Join(f.now, x)
@@ -111,7 +112,7 @@ func TestTakeoverWaitsForReplica(t *testing.T) {
 	f.pass(10 * time.Second)
 	primary := f.ranges.servers[0]
 	c := f.ranges.replicas[0]
-	f.Step(f.now, primary, ReplicateResponse{Range: 0, View: c.view})
+	f.Step(f.now, primary, &parleyv1.Copied{Range: 0, View: uint32(c.view)})
 	holder := f.members.find(c.node).Member
 
 	f.restarted(func(id param.NodeID) bool { return id != primary && id != c.node })
@@ -121,7 +122,7 @@ func TestTakeoverWaitsForReplica(t *testing.T) {
 		t.Fatal("the job does not wait for the only copy of its range")
 	}
 	f.Join(f.now, holder)
-	f.Step(f.now, c.node, NodeInventory{Any: true, Ranges: []param.RangeID{param.RangeID(0).Copy(c.view)}})
+	f.Step(f.now, c.node, &parleyv1.Holding{Ranges: []param.RangeID{param.RangeID(0).Copy(c.view)}})
 	if f.TakingOver() || f.ranges.era != 0 || f.ranges.servers[0] != c.node {
 		t.Errorf("no failover to %s: era %d, servers %v", c.node, f.ranges.era, f.ranges.servers)
 	}
@@ -143,7 +144,7 @@ func (f *fixture) everybodyAnew() {
 	f.restarted(func(param.NodeID) bool { return false })
 	for _, n := range f.names {
 		f.join(string(n)+"'", n[0] == 't', n[0] == 's')
-		f.Step(f.now, n+"'", NodeInventory{})
+		f.Step(f.now, n+"'", (*parleyv1.Holding)(nil))
 	}
 	f.pass(testLimits.Takeover + time.Second)
 }
@@ -201,7 +202,7 @@ func TestClusterRestoredFromBackup(t *testing.T) {
 			f.route()
 		}
 	}
-	f.Step(f.now, "s1'", CreateRangesResponse{f.ranges.era, param.Errorf(param.Corrupt, "there is no such checkpoint")})
+	f.Step(f.now, "s1'", &parleyv1.Created{Era: f.ranges.era, Fault: parleyv1.FaultOf(param.Errorf(param.Corrupt, "there is no such checkpoint"))})
 	f.failed("its earlier checkpoints are missing", "parley job resume job")
 }
 
@@ -241,7 +242,7 @@ func TestTakeoverCountsRepeatedRounds(t *testing.T) {
 	f = saved(t)
 	f.restarted(func(id param.NodeID) bool { return id == "s2" })
 	f.Join(f.now, Member{Node: "t1", Bind: "t1", Trainer: true})
-	f.Step(f.now, "t1", NodeInventory{Any: true, Prepared: true, Workers: []WorkerStatus{{Worker: 0, Round: 6}, {Worker: 1, Round: 5}}})
+	f.Step(f.now, "t1", &parleyv1.Holding{Prepared: true, Workers: []*parleyv1.WorkerStatus{{Worker: 0, Round: 6}, {Worker: 1, Round: 5}}})
 	f.pass(testLimits.Takeover + time.Second)
 	if f.run(Training); f.recovery.repeated != 2 {
 		t.Errorf("a server with the coordinator: %d rounds are repeated, want 2", f.recovery.repeated)

@@ -9,6 +9,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // scoring returns a task with three trainers and no server, whose data is scanned.
@@ -20,17 +21,17 @@ func scoring(t *testing.T) *fixture {
 }
 
 // planPass responds to the last order, which must ask for the next pass, and returns its input.
-func (f *fixture) planPass(next plan.Pass) *TaskInput {
+func (f *fixture) planPass(next plan.Pass) *parleyv1.Fit {
 	f.t.Helper()
 	o := f.sent[len(f.sent)-1]
-	if len(o.Fit) != 1 || o.Fit[0].Set != plan.SetNextPass {
+	if len(unitsToFit(o)) != 1 || unitsToFit(o)[0].Set != plan.SetNextPass {
 		f.t.Fatalf("the last order is %+v", o)
 	}
 	f.rules[o.To].inbox = nil
 	text, _ := json.Marshal(next)
-	f.Step(f.now, o.To, FitResponse{Unit: o.Fit[0], Fit: text})
+	f.Step(f.now, o.To, FitResponse{Unit: unitsToFit(o)[0], Fit: text})
 	f.route()
-	return o.Task
+	return o.Message.GetFit()
 }
 
 // TestTask: the units of a lost trainer run elsewhere, their results are combined in order, and again if that trainer is lost.
@@ -38,12 +39,12 @@ func TestTask(t *testing.T) {
 	f := scoring(t)
 	f.planPass(plan.Pass{Units: 6, State: []byte("first")})
 	late := f.rules["t3"].inbox[0]
-	if got := f.scanAll("t1"); !slices.Equal(got, []int{0, 1}) || string(late.Task.State) != "first" {
+	if got := f.scanAll("t1"); !slices.Equal(got, []int{0, 1}) || string(late.Message.GetFit().State) != "first" {
 		t.Errorf("t1 runs %v, and t3 has the order %+v", got, late)
 	}
 	f.leave("t3")
 	f.join("t3", true, false)
-	f.Step(f.now, "t3", FitResponse{Unit: late.Fit[0], Fit: []byte("late")})
+	f.Step(f.now, "t3", FitResponse{Unit: unitsToFit(late)[0], Fit: []byte("late")})
 	f.scanAll("t1")
 	f.scanAll("t2")
 	f.leave(string(f.sent[len(f.sent)-1].To))
@@ -64,7 +65,7 @@ func TestTaskEnds(t *testing.T) {
 
 	f = scoring(t)
 	f.planPass(plan.Pass{Units: 3})
-	f.Step(f.now, "t1", FitResponse{Unit: f.rules["t1"].inbox[0].Fit[0], Err: param.Errorf(param.Invalid, "bad row")})
+	f.Step(f.now, "t1", FitResponse{Unit: unitsToFit(f.rules["t1"].inbox[0])[0], Err: param.Errorf(param.Invalid, "bad row")})
 	f.failed("bad row")
 
 	f = scoring(t)

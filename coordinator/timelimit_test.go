@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // limited is a job with a limit of 100 s, which is too short for its epochs. An epoch has 4 rounds.
@@ -60,14 +61,14 @@ func TestTimeLimitCutsTraining(t *testing.T) {
 			f.restarted(everyone)
 			f.reach(param.Version(cut))
 			for _, w := range f.workers.all {
-				f.ended(w.node, w.id, WorkerEnded{Released: true, Round: cut})
+				f.ended(w.node, w.id, &parleyv1.WorkerEnd{Released: true, Round: cut})
 			}
 		},
 		"a worker has passed the cut": func(f *fixture) {
 			f.trainUntil(f.hasCut)
 			cut := f.training().stopping.timeCut
 			for _, w := range f.workers.all {
-				f.ended(w.node, w.id, WorkerEnded{Released: true, Round: cut + param.Round(w.id/3)})
+				f.ended(w.node, w.id, &parleyv1.WorkerEnd{Released: true, Round: cut + param.Round(w.id/3)})
 			}
 			if target := f.training().stopping.target(); target != cut+1 || f.phase != Training {
 				t.Errorf("phase %s with the target %d, after a cut at %d", f.phase, target, cut)
@@ -155,10 +156,11 @@ func TestSlowRefitIsNotCut(t *testing.T) {
 }
 
 func TestSearchThatHasStartedOver(t *testing.T) {
-	var r RangeStatus
-	var total EpochTotals
+	r := rangeStatus{new(parleyv1.RangeStatus)}
+	total := new(parleyv1.Tally)
 	for i, loss := range []float64{0.69, 0.5, 0.3, 0.2, 0.69, 0.5, 0.3} { // two folds
-		total.Rows, total.Loss, total.Step = total.Rows+1, total.Loss+loss, &Step{Accepted: true, Fold: 1 + i/4}
+		step := &parleyv1.Step{Accepted: true, Fold: uint32(1 + i/4)}
+		total = &parleyv1.Tally{Rows: total.Rows + 1, Loss: total.Loss + loss, Step: step}
 		if r.Tallies = append(r.Tallies, total); r.hasStartedOver() != (i == 4 || i == 5) {
 			t.Errorf("after %d epochs it has started over: %t", i+1, r.hasStartedOver())
 		}

@@ -67,7 +67,13 @@ type timelineRecorder struct {
 	// from is the beginning of the open slice.
 	from time.Duration
 	// learned has the job's totals at that time.
-	learned EpochTotals
+	learned lossTotals
+}
+
+// lossTotals has a number of rows, and the sum of their losses.
+type lossTotals struct {
+	Rows int64
+	Loss float64
 }
 
 // record closes the open slice if it is long enough. It is called with each tick.

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 func TestStraggler(t *testing.T) {
@@ -56,7 +57,7 @@ func TestTiming(t *testing.T) {
 	}
 	told := func(spent param.WorkerTime) {
 		w := f.workers.all[1]
-		f.Step(f.now, w.node, NodeProgress{Workers: []WorkerStatus{{Worker: 1, Term: w.term, Round: w.status.Round, Spent: spent}}})
+		f.Step(f.now, w.node, &parleyv1.JobProgress{Workers: []*parleyv1.WorkerStatus{{Worker: 1, Term: w.term, Round: w.status.Round, Spent: parleyv1.SpentOf(spent)}}})
 	}
 	moved := f.workers.all[1].lastProgress
 	f.now = f.now.Add(time.Second)
@@ -65,7 +66,7 @@ func TestTiming(t *testing.T) {
 	if f.workers.all[1].lastProgress != moved {
 		t.Error("time that goes by is taken for progress")
 	}
-	f.ended(f.workers.all[1].node, 1, WorkerEnded{Round: 4, Spent: at(4), Err: param.Errorf(param.Retryable, "a disk")})
+	f.ended(f.workers.all[1].node, 1, &parleyv1.WorkerEnd{Round: 4, Spent: parleyv1.SpentOf(at(4)), Fault: parleyv1.FaultOf(param.Errorf(param.Retryable, "a disk"))})
 	f.settle()
 	told(at(1))
 	f.leave("s1")

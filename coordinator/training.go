@@ -25,6 +25,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // trainingWorkflow trains a model on a dataset: it scans the data, fits the features, runs the trials of a search and
@@ -148,28 +149,28 @@ func (t *trainingWorkflow) handle(from *member, r Response) {
 		t.fitter.add(from, r)
 	case ProbeStorageResponse:
 		t.probed(from, r)
-	case CommitCheckpointResponse:
+	case *parleyv1.Committed:
 		t.checkpoints.announce(from.Node)
-	case SaveModelResponse:
+	case *parleyv1.Saved:
 		// The response to an order that has written the model never gets here. This one has compared the model with the
 		// output's current version, or has measured that of a first fit, or is an error.
-		if r.Comparison != nil {
+		if len(r.Comparison) > 0 {
 			t.compared(r.Comparison)
 			return
 		}
-		if r.Err == nil {
-			t.endFirstFit(r.ModelStatistics)
+		if r.Fault == nil {
+			t.endFirstFit(r.Measured)
 			return
 		}
 		// Some kinds keep a part of the model on the trainers, such as the users of als. An error gets here only if
 		// such a trainer was lost during the save. Evaluating again has its successor rebuild that part.
 		t.startEvaluation()
-	case WorkerEnded:
-		// The only error that gets here is NaN or infinity in the model. Released says that the coordinator has asked
-		// the worker to end, so a worker that ends early without it has nothing left to do.
-		if r.Err != nil {
-			t.diverged(r.Err)
-		} else if !r.Released && r.Round < t.stopping.target() { // the method has converged, for all workers alike
+	case divergence:
+		t.diverged(r.err)
+	case *parleyv1.WorkerEnd:
+		// Released says that the coordinator has asked the worker to end, so a worker that ends early without it has
+		// nothing left to do.
+		if !r.Released && r.Round < t.stopping.target() { // the method has converged, for all workers alike
 			t.stopping.convergedAt = r.Round
 		}
 	}
@@ -181,7 +182,7 @@ func (t *trainingWorkflow) progress() progress {
 	if len(t.ranges.status) > 0 {
 		p.target = t.stopping.target()
 		p.pause = t.curve.pause.round
-		p.learned = EpochTotals{Rows: t.ranges.status[0].Rows, Loss: t.ranges.status[0].Loss}
+		p.learned = lossTotals{Rows: t.ranges.status[0].Rows, Loss: t.ranges.status[0].Loss}
 	}
 	return p
 }

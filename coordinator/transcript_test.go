@@ -2,14 +2,15 @@ package coordinator
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/cockroachdb/datadriven"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // TestStories plays the transcripts of testdata/stories: each is what happened to a job, and
@@ -124,12 +125,8 @@ func (s *story) answer(t *testing.T, d *datadriven.TestData, id param.NodeID) {
 	case d.HasArg("next"):
 		var next uint64
 		d.ScanArgs(t, "next", &next)
-		fences := slices.Clone(o.Fence)
-		for i := range fences {
-			fences[i].Next = param.Round(next)
-		}
 		n.inbox = n.inbox[1:]
-		s.Step(s.now, id, FenceResponse{Fences: fences})
+		s.Step(s.now, id, &parleyv1.Fenced{Fences: fencedAt(o, param.Round(next))})
 		s.route()
 	default:
 		s.one(id)
@@ -159,43 +156,45 @@ func (s *story) told() string {
 
 func describeOrder(o Order) string {
 	var parts []string
-	for _, f := range o.Fence {
+	for _, f := range o.Message.GetFence().GetFences() {
 		parts = append(parts, fmt.Sprintf("fence worker %d: %s", f.Worker, describeTerm(f.Term)))
 	}
-	for _, a := range o.Assign {
+	for _, a := range o.Message.GetAssign().GetWorkers() {
 		parts = append(parts, fmt.Sprintf("host worker %d under %s from round %d", a.Worker, describeTerm(a.Term), a.Round))
 	}
-	for _, a := range o.Release {
+	for _, a := range o.Message.GetRelease().GetWorkers() {
 		parts = append(parts, fmt.Sprintf("release worker %d at its round boundary", a.Worker))
 	}
-	switch {
-	case len(parts) > 0:
+	if len(parts) > 0 {
 		return strings.Join(parts, ", ")
-	case o.Create != nil:
+	}
+	switch m := o.Message.Content().(type) {
+	case *parleyv1.Create:
 		from := "the start"
-		if o.Create.From != nil {
-			from = fmt.Sprintf("the checkpoint of round %d", o.Create.From.Version)
+		if m.From != nil {
+			from = fmt.Sprintf("the checkpoint of round %d", m.From.Version)
 		}
-		return fmt.Sprintf("make ranges %v at %s, era %d; refuse terms below %d", o.Create.Ranges, from, o.Create.Era, o.Create.Floor)
-	case o.Route != nil:
-		return fmt.Sprintf("the ranges are at %v; drop workers of terms below %d", o.Route.Servers, o.Route.Floor)
-	case o.Yield != nil:
-		return fmt.Sprintf("hand range %d over to %s", o.Yield.Range, o.Yield.To)
-	case o.Snapshot != nil:
-		return fmt.Sprintf("write your parts of the checkpoint of round %d", o.Snapshot.Version)
-	case o.Commit != nil:
-		return fmt.Sprintf("complete the checkpoint of round %d", o.Commit.Version)
-	case o.Prepare != nil:
+		ids := buffer.Map(m.Ranges, (*parleyv1.Range).GetRange)
+		return fmt.Sprintf("make ranges %v at %s, era %d; refuse terms below %d", ids, from, m.Era, m.Floor)
+	case *parleyv1.Route:
+		return fmt.Sprintf("the ranges are at %v; drop workers of terms below %d", m.Ranges, m.Floor)
+	case *parleyv1.Yield:
+		return fmt.Sprintf("hand range %d over to %s", m.Range, m.To)
+	case *parleyv1.Snapshot:
+		return fmt.Sprintf("write your parts of the checkpoint of round %d", m.Name.Version)
+	case *parleyv1.Commit:
+		return fmt.Sprintf("complete the checkpoint of round %d", m.Name.Version)
+	case *parleyv1.Prepare:
 		return "open the data"
-	case o.Probe != nil:
+	case *parleyv1.Probe:
 		return "look at the location of checkpoints"
-	case len(o.Evaluate) > 0:
-		return fmt.Sprintf("evaluate %d units", len(o.Evaluate))
-	case o.Save != nil:
+	case *parleyv1.Evaluate:
+		return fmt.Sprintf("evaluate %d units", len(m.Units))
+	case *parleyv1.Save:
 		return "write the model"
-	case o.End != nil:
-		return "the job is over: " + o.End.Reason
-	case o.Poll:
+	case *parleyv1.End:
+		return "the job is over: " + m.Reason
+	case *parleyv1.Poll:
 		return "tell how your ranges stand"
 	}
 	return fmt.Sprintf("%+v", o)

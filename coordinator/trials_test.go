@@ -47,14 +47,14 @@ func TestTrials(t *testing.T) {
 	f.search()
 	prepares := 0
 	for _, o := range f.sent {
-		if o.Prepare != nil && o.To == "t2" {
+		if o.Message.GetPrepare() != nil && o.To == "t2" {
 			prepares++
 		}
-		if o.Snapshot != nil || slices.ContainsFunc(o.Evaluate, func(u plan.Unit) bool { return u.Set != plan.SetValidation }) {
+		if o.Message.GetSnapshot() != nil || slices.ContainsFunc(unitsToEvaluate(o), func(u plan.Unit) bool { return u.Set != plan.SetValidation }) {
 			t.Errorf("a trial has the order %+v", o)
 		}
 	}
-	if n := len(f.training().trials.scores); n == 0 || prepares != n+1 || f.ranges.era != n {
+	if n := len(f.training().trials.scores); n == 0 || prepares != n+1 || f.ranges.era != int64(n) {
 		t.Errorf("%d trials, %d Prepare orders, era %d", n, prepares, f.ranges.era)
 	}
 	f.done()
@@ -73,7 +73,7 @@ func TestTrialOfLateTrainer(t *testing.T) {
 	f.trial()
 	f.rules["t3"] = late
 	f.one("t3")
-	if x := f.members.find("t3"); x.trainer != asked || len(late.inbox) != 1 || late.inbox[0].Prepare == nil {
+	if x := f.members.find("t3"); x.trainer != asked || len(late.inbox) != 1 || late.inbox[0].Message.GetPrepare() == nil {
 		t.Errorf("readiness %d, orders %+v", x.trainer, late.inbox)
 	}
 }

@@ -187,7 +187,7 @@ func (us *workUnitSet) distribute(nodes []param.NodeID, order func([]plan.Unit) 
 	}
 	for _, node := range nodes {
 		if len(dealt[node]) > 0 {
-			us.send(node, order(dealt[node]))
+			us.sendOrder(node, order(dealt[node]))
 		}
 	}
 	return false

@@ -17,7 +17,7 @@ func TestUnits(t *testing.T) {
 	us := workUnitSet{jobContext: contextOf(t)}
 	us.add(plan.SetTrain, manifest(20000, 1, 2))
 	deal := func(nodes ...param.NodeID) bool {
-		return us.distribute(nodes, func(list []plan.Unit) Order { return Order{Fit: list} })
+		return us.distribute(nodes, fitOrder)
 	}
 	if len(us.list) < 2 || deal("a", "b") || us.on("a")+us.on("b") != len(us.list) {
 		t.Fatalf("%d units: a reads %d, b %d", len(us.list), us.on("a"), us.on("b"))

@@ -14,6 +14,7 @@ import (
 	"slices"
 
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // leaveOut takes all work away from an unreachable node.
@@ -50,7 +51,7 @@ func (d *jobContext) readmit(node param.NodeID) {
 // disown has a node drop its part of the job, which goes on without it.
 func (d *jobContext) disown(node param.NodeID) {
 	if d.phase != Queued {
-		d.send(node, Order{End: &EndJobOrder{Reason: "other nodes could not reach the node", Disowned: true}})
+		d.send(node, &parleyv1.End{Reason: "other nodes could not reach the node", Disowned: true})
 	}
 }
 

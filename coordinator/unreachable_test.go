@@ -29,7 +29,7 @@ func TestUnreachableServerIsLost(t *testing.T) {
 	}
 	f.done()
 	ends := slices.DeleteFunc(slices.Clone(f.sent[sent:]), func(o Order) bool { return o.To != "s1" })
-	if len(ends) == 0 || slices.ContainsFunc(ends, func(o Order) bool { return o.End == nil || !o.End.Disowned }) {
+	if len(ends) == 0 || slices.ContainsFunc(ends, func(o Order) bool { return o.Message.GetEnd() == nil || !o.Message.GetEnd().Disowned }) {
 		t.Errorf("the server must only be told to drop the job, and got %+v", ends)
 	}
 }

@@ -20,7 +20,7 @@ func TestJobOfLaterRelease(t *testing.T) {
 		}
 		f.join("n", true, true)
 		f.failed("a later release of Parley")
-		if i := slices.IndexFunc(f.sent, func(o Order) bool { return o.End == nil }); i >= 0 {
+		if i := slices.IndexFunc(f.sent, func(o Order) bool { return o.Message.GetEnd() == nil }); i >= 0 {
 			t.Errorf("the node got %+v", f.sent[i])
 		}
 	}
@@ -38,7 +38,7 @@ func TestTakeoverFromEarlierRelease(t *testing.T) {
 	f.pass(testLimits.Trainer - time.Minute)
 	f.join("new", true, true)
 	f.done()
-	if !slices.ContainsFunc(f.sent, func(o Order) bool { return o.Probe != nil && o.Probe.Find }) {
+	if !slices.ContainsFunc(f.sent, func(o Order) bool { return o.Message.GetProbe() != nil && o.Message.GetProbe().Find }) {
 		t.Error("the job has not looked for checkpoints")
 	}
 }

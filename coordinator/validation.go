@@ -16,6 +16,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/plan"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // Validation is the main validation metric of an epoch: that of run.stop, or else that of the loss.
@@ -29,7 +30,7 @@ type Validation struct {
 }
 
 // emitValidations logs the metrics that a method has measured itself in an epoch. step may be nil.
-func (r *rangeSet) emitValidations(epoch int, step *Step) {
+func (r *rangeSet) emitValidations(epoch int, step *parleyv1.Step) {
 	var sets map[plan.Set]map[string]float64
 	if step == nil || json.Unmarshal([]byte(step.Validation), &sets) != nil {
 		return

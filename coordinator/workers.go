@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // place gives every unassigned worker a trainer, and moves workers to even out the load. A
@@ -84,7 +85,7 @@ func (c *workerSet) move(w *worker, node param.NodeID) (fence bool) {
 		w.state = releasing
 		w.target = node
 		w.releaseAskedAt = c.now
-		c.send(w.node, Order{Release: []Assignment{{Worker: w.id, Term: w.term}}})
+		c.send(w.node, &parleyv1.Release{Workers: []*parleyv1.Assignment{{Worker: w.id, Term: w.term}}})
 	case fencing, releasing:
 		w.target = node
 	}
@@ -108,17 +109,19 @@ func (c *workerSet) fence(w *worker) {
 
 // sendFences tells every server of the workers' new terms.
 func (c *workerSet) sendFences(workers []*worker) {
-	var fences []Fence
+	var fences []*parleyv1.Fence
 	for _, w := range workers {
 		if w.state == fencing {
-			fences = append(fences, Fence{Worker: w.id, Term: w.term})
+			fences = append(fences, &parleyv1.Fence{Worker: w.id, Term: w.term})
 		}
 	}
 	if len(fences) == 0 {
 		return
 	}
 	for _, node := range c.ranges.nodes() {
-		c.send(node, Order{Fence: fences, Ranges: c.ranges.of(node), AfterScores: c.job.StopByEvaluation() != nil})
+		o := NewOrder(&parleyv1.FenceOrder{Fences: fences, Ranges: c.ranges.of(node)})
+		o.AfterScores = c.job.StopByEvaluation() != nil
+		c.sendOrder(node, o)
 	}
 }
 
@@ -137,8 +140,8 @@ func (c *workerSet) fenceAgain() {
 // fenced takes a server's response to fences, and returns the resulting assignments. Once all servers have responded, a
 // worker starts on its target with the earliest round that any range needs from it. The workers end before the round
 // until.
-func (c *workerSet) fenced(by param.NodeID, fences []Fence, until param.Round) (all []Assignment) {
-	ready := map[param.NodeID][]Assignment{}
+func (c *workerSet) fenced(by param.NodeID, fences []*parleyv1.Fence, until param.Round) (all []*parleyv1.Assignment) {
+	ready := map[param.NodeID][]*parleyv1.Assignment{}
 	for _, f := range fences {
 		w := c.find(f.Worker)
 		if w == nil || w.state != fencing || w.term != f.Term || !slices.Contains(w.awaited, by) {
@@ -155,7 +158,7 @@ func (c *workerSet) fenced(by param.NodeID, fences []Fence, until param.Round) (
 			continue
 		}
 		w.begin(c.now)
-		a := Assignment{Worker: w.id, Term: w.term, Round: w.nextRound, Until: until}
+		a := &parleyv1.Assignment{Worker: w.id, Term: w.term, Round: w.nextRound, Until: until}
 		ready[w.node] = append(ready[w.node], a)
 		all = append(all, a)
 	}
@@ -168,8 +171,8 @@ func (c *workerSet) fenced(by param.NodeID, fences []Fence, until param.Round) (
 }
 
 // awaits reports whether the workers of some fences still wait for the answers of servers.
-func (c *workerSet) awaits(fences []Fence) bool {
-	return !slices.ContainsFunc(fences, func(f Fence) bool {
+func (c *workerSet) awaits(fences []*parleyv1.Fence) bool {
+	return !slices.ContainsFunc(fences, func(f *parleyv1.Fence) bool {
 		w := c.find(f.Worker)
 		return w == nil || w.state != fencing
 	})
@@ -184,11 +187,11 @@ func (w *worker) begin(now time.Time) {
 	w.lastHost = w.node
 	// The time of the last assignment is added to that of the earlier ones, before its status is replaced.
 	w.spent = w.total()
-	w.status = WorkerStatus{Worker: w.id, Term: w.term, Round: w.nextRound}
+	w.status = &parleyv1.WorkerStatus{Worker: w.id, Term: w.term, Round: w.nextRound}
 }
 
 // assign sends some assignments to a trainer, and logs them unless they repeat its last ones.
-func (c *workerSet) assign(node param.NodeID, list []Assignment) {
+func (c *workerSet) assign(node param.NodeID, list []*parleyv1.Assignment) {
 	e := Event{Kind: "assignment", Node: node, Round: list[0].Round}
 	for _, a := range list {
 		e.Workers = append(e.Workers, a.Worker)
@@ -200,7 +203,7 @@ func (c *workerSet) assign(node param.NodeID, list []Assignment) {
 		c.emit(e)
 		c.reportedWorkers[node] = workers
 	}
-	c.send(node, Order{Assign: list})
+	c.send(node, &parleyv1.Assign{Workers: list})
 }
 
 // failed restarts a worker after a transient error, preferably elsewhere. Otherwise it returns the error that fails the

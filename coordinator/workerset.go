@@ -12,8 +12,11 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // workerState is the stage of a worker's assignment to a trainer.
@@ -43,8 +46,8 @@ type worker struct {
 	awaited []param.NodeID
 	// nextRound is the earliest round that a range needs from it, of the servers that have answered.
 	nextRound param.Round
-	// status is its trainer's last report.
-	status WorkerStatus
+	// status is a copy of its trainer's last report. It is never nil.
+	status *parleyv1.WorkerStatus
 	// lastProgress is when it last made progress.
 	lastProgress time.Time
 	// releaseAskedAt is when its release was asked for.
@@ -63,6 +66,11 @@ type worker struct {
 	stalls int
 }
 
+// newWorker returns an unassigned worker.
+func newWorker(id param.Worker, term param.Term) *worker {
+	return &worker{id: id, term: term, status: new(parleyv1.WorkerStatus)}
+}
+
 // home is where a worker is or is going to be.
 func (w *worker) home() param.NodeID { return cmp.Or(w.target, w.node) }
 
@@ -79,7 +87,7 @@ func (w *worker) unassign() {
 // total is what a worker has spent under all of its assignments.
 func (w *worker) total() param.WorkerTime {
 	s := w.spent
-	s.Add(w.status.Spent)
+	s.Add(w.status.Spent.Value())
 	return s
 }
 
@@ -109,7 +117,7 @@ func newWorkerSet(d *jobContext, r *rangeSet, n int, least param.Term) *workerSe
 // resize changes the number of workers, while none is on a node.
 func (c *workerSet) resize(n int) {
 	for len(c.all) < n {
-		c.all = append(c.all, &worker{id: param.Worker(len(c.all)), term: max(c.ranges.floor, c.minTerm)})
+		c.all = append(c.all, newWorker(param.Worker(len(c.all)), max(c.ranges.floor, c.minTerm)))
 	}
 	c.all = c.all[:n]
 }
@@ -159,7 +167,9 @@ func (c *workerSet) restart() (floor param.Term) {
 		floor = max(floor, w.term+1)
 	}
 	for i, w := range c.all {
-		c.all[i] = &worker{id: w.id, term: floor, lastHost: w.lastHost, spent: w.total()}
+		c.all[i] = newWorker(w.id, floor)
+		c.all[i].lastHost = w.lastHost
+		c.all[i].spent = w.total()
 	}
 	return floor
 }
@@ -190,7 +200,7 @@ func (c *workerSet) lose(node param.NodeID) (lost []param.Worker) {
 }
 
 // adopt accepts the workers that a node reports to a new coordinator, unless another node has them under a later term.
-func (c *workerSet) adopt(node param.NodeID, found []WorkerStatus) {
+func (c *workerSet) adopt(node param.NodeID, found []*parleyv1.WorkerStatus) {
 	for _, s := range found {
 		if w := c.find(s.Worker); w != nil && (w.state == unassigned || w.status.Term < s.Term) {
 			*w = worker{
@@ -199,7 +209,7 @@ func (c *workerSet) adopt(node param.NodeID, found []WorkerStatus) {
 				term:         s.Term,
 				node:         node,
 				lastHost:     node,
-				status:       s,
+				status:       proto.CloneOf(s),
 				lastProgress: c.now,
 			}
 		}
@@ -207,17 +217,15 @@ func (c *workerSet) adopt(node param.NodeID, found []WorkerStatus) {
 }
 
 // updateStatus records the status that a node reports for a worker, if the node hosts it.
-func (c *workerSet) updateStatus(node param.NodeID, s WorkerStatus) {
+func (c *workerSet) updateStatus(node param.NodeID, s *parleyv1.WorkerStatus) {
 	w := c.find(s.Worker)
 	if w == nil || w.node != node || w.term != s.Term || w.state == finished {
 		return
 	}
 	// Spent is the time that the worker has used, which grows even while it is stuck, so the comparison leaves it out.
-	spent := s.Spent
-	s.Spent = w.status.Spent
-	if w.status != s { // time alone is no progress
+	w.status.Spent = s.Spent
+	if !proto.Equal(w.status, s) { // time alone is no progress
 		w.lastProgress = c.now
+		w.status = proto.CloneOf(s)
 	}
-	w.status = s
-	w.status.Spent = spent
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // workersOn is a set of four workers on the trainers a and b, whose one server is s.
@@ -23,10 +24,10 @@ func workersOn(t testing.TB) *workerSet {
 }
 
 // answer has the server agree to all fences.
-func (c *workerSet) answer() []Assignment {
-	var fences []Fence
+func (c *workerSet) answer() []*parleyv1.Assignment {
+	var fences []*parleyv1.Fence
 	for _, w := range c.all {
-		fences = append(fences, Fence{Worker: w.id, Term: w.term, Next: 3})
+		fences = append(fences, &parleyv1.Fence{Worker: w.id, Term: w.term, Next: 3})
 	}
 	return c.fenced("s", fences, 9)
 }

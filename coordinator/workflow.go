@@ -67,7 +67,7 @@ type progress struct {
 	// or for each epoch under run.stop.
 	scores []Score
 	// learned has the rows learned from so far, and their loss.
-	learned EpochTotals
+	learned lossTotals
 	// continued says that learned may include the rows of earlier runs.
 	continued bool
 	// holdsRanges says that ranges must not move now, because a node reads them to publish a stream's model.

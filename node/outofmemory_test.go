@@ -57,7 +57,7 @@ func TestTrainerOutOfMemory(t *testing.T) {
 		"it needs 15 MB more for the model that it evaluates": {fm, "optimizer=sgd", "run.batch=500", "run.epochs=1"},
 	} {
 		o, _ := c.follow(jobOf(t, wide, append(overrides, "run.workers=1")...), nil)
-		if fault := rpc.FromFault(o.GetFault()); param.KindOf(fault) != param.Full || !strings.Contains(fault.Error(), want) {
+		if fault := o.GetFault().Err(); param.KindOf(fault) != param.Full || !strings.Contains(fault.Error(), want) {
 			t.Errorf("%v ends with %v", overrides, fault)
 		}
 	}
@@ -125,7 +125,7 @@ func TestOutOfMemory(t *testing.T) {
 			g.do = nil // the message of the small job stays held, and others pass
 			g.mu.Unlock()
 			o, _ := c.follow(large, nil)
-			fault = rpc.FromFault(o.GetFault())
+			fault = o.GetFault().Err()
 		})
 		if param.KindOf(fault) != param.Full || !strings.Contains(fault.Error(), "job "+name+"-") || !strings.Contains(fault.Error(), "is out of memory") {
 			t.Errorf("the %s job ends with %v", name, fault)

@@ -11,7 +11,6 @@ import (
 	"parley/coordinator"
 	"parley/internal/artifact"
 	"parley/internal/job"
-	"parley/internal/net/rpc"
 	"parley/node/client"
 	"parley/node/exit"
 	parleyv1 "parley/proto/parley/v1"
@@ -94,7 +93,7 @@ func (t *trial) follow(ctx context.Context, cl *client.Client, keep bool) (*arti
 	case errors.Is(context.Cause(ctx), errAbandoned):
 		return nil, errors.Join(errAbandoned, cl.Remove(context.WithoutCancel(ctx), t.id))
 	case outcome.GetFault() != nil:
-		return nil, describeFault(t.id, outcome, rpc.FromFault(outcome.GetFault()))
+		return nil, describeFault(t.id, outcome, outcome.GetFault().Err())
 	}
 	var report artifact.Report
 	if err := json.Unmarshal(outcome.GetReport(), &report); err != nil {

@@ -95,7 +95,7 @@ sim_replicas "the wait of a push for its whole round" ps/gate.go 'g.after(g.sent
 PARLEY_SIM_RUNS=1000 sim_replicas "the sequence number of an acknowledgement" ps/gate.go 'g.acked = max(g.acked, number)' 'g.acked = g.sent'
 sim_replicas "the view in a replica's ID" internal/param/param.go 'RangeID(v%Views)<<16 | id' 'RangeID(1)<<16 | id'
 tested ./coordinator TestCopyIsCancelled "cancelling a replica that a lost server was about to receive" coordinator/replicas.go 'if r.replicas[id].node != node {' 'if r.replicas[id].node != node || !r.replicas[id].ready {'
-tested_replicas "the check of a replica's view" coordinator/replicas.go 'x.node == "" || x.view != c.View' 'x.node == ""'
+tested_replicas "the check of a replica's view" coordinator/replicas.go 'x.node == "" || x.view != view' 'x.node == ""'
 sim_replicas "the check that replicas are ready" coordinator/recovery.go 'return !r.replicas[id].ready' 'return r.replicas[id].node == ""'
 sim_replicas "resending the fences that a lost server has not acknowledged" coordinator/recovery.go $'	c.workers.fenceAgain()\n' ''
 tested_replicas "dropping a replica that lags" coordinator/replicas.go 'r.status[id].Waited > patience' 'patience < 0'
@@ -106,7 +106,7 @@ sim_replicas "replicating a moved range before workers learn of the move" coordi
 tested ./ps/psserver TestWholeCopy "holding a moved range's responses until it has a replica" ps/gate.go 'return g.fresh && !g.closed' 'return false'
 sim_replicas "the previous version in the replica of a moved range" ps/handover.go 'undo && r.round != nil' 'false && r.round != nil'
 
-sim_replicas "the wait until a decision is persisted" coordinator/order.go 'return o.Copy != nil || o.Promote != nil || o.Yield != nil || o.Create != nil' 'return false'
+sim_replicas "the wait until a decision is persisted" coordinator/order.go 'return m.GetCopy() != nil || m.GetPromote() != nil || m.GetYield() != nil || m.GetCreate() != nil' 'return m == nil'
 sim_coordinators "the responses received during a coordinator failover" coordinator/adopt.go $'		take()\n' $'		_ = take\n'
 tested_replicas "the workers' terms for a promoted replica" coordinator/recovery.go 'Terms: terms' 'Terms: make([]param.Term, len(terms))'
 sim_coordinators "the check that a persisted replica still exists" coordinator/adopt.go 'c.ready && t.has(c.node, id.Copy(c.view))' 'c.ready'

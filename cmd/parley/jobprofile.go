@@ -10,7 +10,6 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/artifact"
-	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/report/display"
 	"parley/node/client"
@@ -66,7 +65,7 @@ func timingOf(m *parleyv1.Timing) coordinator.Timing {
 	json.Unmarshal(m.GetUtilization(), &t.Utilization) // there is none if nothing was measured
 	for _, w := range m.GetWorkers() {
 		t.Workers = append(t.Workers, coordinator.WorkerTiming{Worker: param.Worker(w.GetWorker()),
-			Node: param.NodeID(w.GetNode()), Spent: rpc.FromSpent(w.GetSpent())})
+			Node: param.NodeID(w.GetNode()), Spent: w.GetSpent().Value()})
 	}
 	return t
 }

@@ -17,7 +17,6 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/job"
-	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/report/display"
 	parleyv1 "parley/proto/parley/v1"
@@ -81,12 +80,12 @@ func deliveryOf(r *parleyv1.SubmitRequest, j *job.Job) *resultDelivery {
 // order returns the order to write the results or, with done, only to remove the claim file. Pass is the job's secret,
 // which gives a node access to its parameters.
 func (d *resultDelivery) order(r *jobRecord, done bool) *parleyv1.CoordinatorMessage {
-	return &parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Deliver{Deliver: &parleyv1.Deliver{
+	return parleyv1.ToAgent(&parleyv1.Deliver{
 		Job: string(r.id), Output: r.job.Output, Claim: &parleyv1.Claim{
 			File:  d.File,
 			Force: d.Force,
 			Fresh: d.Fresh,
-		}, Resume: d.Resume, Done: done, Pass: r.pass}}}
+		}, Resume: d.Resume, Done: done, Pass: r.pass})
 }
 
 // deliverLocked advances the delivery of a job that is over. It gives up on a silent client, or asks the next node
@@ -175,7 +174,7 @@ func (jd *jobDriver) deliveredLocked(now time.Time, r *jobRecord, x *session, m 
 		return
 	}
 	d := r.delivery
-	err := rpc.FromFault(m.GetFault())
+	err := m.GetFault().Err()
 	d.node = nil
 	d.asked[x.member.Node] = true
 	switch {

@@ -41,7 +41,7 @@
 //   - record.go has the state of one job, jobtable.go all jobs, and queue.go the order in which they start.
 //   - driver.go steps the machines, and isolate.go confines a panic to its job. loads.go tells each job how busy
 //     the others keep a node.
-//   - encode.go and decode.go convert orders and responses to and from protocol buffers. outbox.go sends the orders,
+//   - encode.go completes the messages of orders, and decode.go unpacks large responses. outbox.go sends the orders,
 //     packed.go caches their large fields, and dictionaries.go serves and stores the parts of large dictionaries.
 //     fitted.go packs what checkpoints keep of the fitted features.
 //   - sharing.go requeues jobs that lack memory, and suspects.go finds jobs that kill nodes. memory.go stops a job

@@ -1,20 +1,16 @@
 package coordserver
 
-// This file converts the orders of a coordinator.Machine to protocol buffers, and adds what the machine leaves out: the
-// job file, the job's secret and the manifests. jobDriver.releaseOrdersLocked calls jobRecord.encode under the lock.
-// Whatever may take long is left to a function fill, which outbox.go calls without the lock, and which therefore must
-// not read the record or the machine.
+// This file completes the orders of a coordinator.Machine, by adding what the machine leaves out: the job file, the
+// job's secret, the manifests and what follows from the plan. jobDriver.releaseOrdersLocked calls jobRecord.complete
+// under the lock. Whatever may take long is left to a function fill, which outbox.go calls without the lock, and which
+// therefore must not read the record or the machine.
 //
-// coordinator/order.go says what each order means. These terms recur here:
+// proto/parley/v1/control.proto says what each order means, and explains the terms. These recur here too:
 //
-//   - The spec is the job as canonical JSON. The machine's job has the automatic settings filled in, whereas
-//     jobRecord.job is as it was submitted. The pass is the job's secret, which its nodes show to each other.
-//   - A manifest of data (plan.Manifest) describes the training or the test data, with the fitted transform and its
-//     dictionaries. It is packed as compressed JSON, once for all nodes (packedManifests). A checkpoint's manifest is
-//     another thing: it lists that checkpoint's files.
-//   - A unit is a piece of work for a trainer, usually a fixed group of shards. A key is the index of a parameter.
+//   - The machine's job has the automatic settings filled in, whereas jobRecord.job is as it was submitted.
+//   - The manifests of the training and the test data have the fitted transform and its dictionaries. They are packed
+//     once for all nodes (packedManifests).
 //   - A seed (plan.Seed) says from which weights new ranges start. It has nothing to do with random numbers.
-//   - With data.refit a job has two fits: it trains with a holdout, and then again on all rows.
 
 import (
 	"encoding/json"
@@ -32,315 +28,151 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// encode converts an order to a message. fill, unless nil, must be called before the message is sent. It adds the large
-// fields, such as manifests, and runs without the server's lock.
-func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage, fill func()) {
+// complete adds the small fields to the message of an order. fill, unless nil, must be called before the message is
+// sent. It adds the large fields, such as manifests, and runs without the server's lock.
+func (r *jobRecord) complete(o coordinator.Order) (fill func()) {
 	// The report counts the nodes that have had work, so an order to drop the job does not count.
-	if o.End == nil {
+	if o.Message.GetEnd() == nil {
 		r.orderedNodes[o.To] = true
 	}
-	m = &parleyv1.CoordinatorMessage{}
-	id := string(r.id)
-	switch {
-	case o.Scan != nil, o.Fit != nil, o.Prepare != nil:
-		fill = r.encodeDataOrder(m, o)
-	case o.Create != nil:
-		c := r.encodeCreate(o.Create)
-		if seed := r.machine.Seed(); seed != nil && c.From == nil {
-			c.Seed = rpc.Pack(seed)
-		}
-		m.Body = &parleyv1.CoordinatorMessage_Create{Create: c}
-		fill = r.fillCreate(c)
-	case o.Probe != nil, o.Recall != nil, o.Snapshot != nil, o.Commit != nil:
-		fill = r.encodeCheckpointOrder(m, o)
-	case o.Evaluate != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Evaluate{Evaluate: &parleyv1.Evaluate{
-			Job:   id,
-			Units: buffer.Map(o.Evaluate, rpc.Unit),
-		}}
-	// Poll asks a node for its progress now, instead of with its next heartbeat.
-	case o.Poll:
-		m.Body = &parleyv1.CoordinatorMessage_Poll{Poll: &parleyv1.Poll{}}
-	case o.Save != nil:
-		s := new(parleyv1.Save)
-		m.Body = &parleyv1.CoordinatorMessage_Save{Save: s}
-		fill = r.encodeSave(s, o.Save)
-	case o.Stream != nil:
-		s := &parleyv1.StreamOrder{Job: id}
-		m.Body = &parleyv1.CoordinatorMessage_Stream{Stream: s}
-		fill = r.encodeStreamOrder(s, o.Stream)
-	// End has a node drop the job. With Again the job starts over, and with Disowned it goes on without this node. The
-	// server that gets DonePlan, the hash of the plan, marks the checkpoints as those of a finished job.
-	case o.End != nil:
-		m.Body = &parleyv1.CoordinatorMessage_End{End: &parleyv1.End{
-			Job:      id,
-			Reason:   o.End.Reason,
-			Again:    o.End.Again,
-			Disowned: o.End.Disowned,
-			DonePlan: o.End.DonePlan,
-
-			ReleaseStaged: r.leavesStagedRows(),
-		}}
-	default:
-		r.encodePlacement(m, o)
-	}
-	return m, fill
-}
-
-// encodeDataOrder is encode for the orders by which trainers read the data before training.
-func (r *jobRecord) encodeDataOrder(m *parleyv1.CoordinatorMessage, o coordinator.Order) (fill func()) {
-	id := string(r.id)
-	spec := r.machine.Job().Canonical
-	switch {
-	case o.Scan != nil:
-		s := &parleyv1.Scan{Job: id, Spec: spec(), Pass: r.pass}
-		m.Body = &parleyv1.CoordinatorMessage_Scan{Scan: s}
-		fill = func() {
-			s.Train = encodeSharedScan(o.Scan.Train)
-			s.Test = encodeSharedScan(o.Scan.Test)
-		}
-	case o.Fit != nil:
-		f := &parleyv1.Fit{
-			Job:      id,
-			Spec:     spec(),
-			Units:    buffer.Map(o.Fit, rpc.Unit),
-			Pass:     r.pass,
-			Trainers: r.machine.Placement().TrainerAddresses(),
-		}
-		// The trainer may merge the results of several units into one response. Results has the input of each unit, if
-		// these take one. A scoring job has a Task instead, whose Results are set only for planning its next pass.
-		f.Merge = true
-		f.Results = o.Inputs
-		if o.Task != nil {
-			f.State = o.Task.State
-			f.Results = o.Task.Results
-		}
-		// Scans returns the manifests by which the units are read. Those for training exist only after the fit.
-		packed := r.packedOf(r.machine.Scans())
-		m.Body = &parleyv1.CoordinatorMessage_Fit{Fit: f}
-		fill = func() { f.Train, f.Test = packed.manifests() }
-	case o.Prepare != nil:
-		p := &parleyv1.Prepare{
-			Job:      id,
-			Spec:     spec(),
-			Ranges:   o.Prepare.Servers,
-			Pass:     r.pass,
-			Trainers: r.machine.Placement().TrainerAddresses(),
-		}
-		packed := r.packedForTraining()
-		m.Body = &parleyv1.CoordinatorMessage_Prepare{Prepare: p}
-		fill = func() {
-			p.Train, p.Test = packed.manifests()
-			packed.stored() // cache it now, since it will be needed under the lock
-		}
-	}
-	return fill
-}
-
-// encodeCheckpointOrder is encode for the orders that find and write checkpoints.
-func (r *jobRecord) encodeCheckpointOrder(m *parleyv1.CoordinatorMessage, o coordinator.Order) (fill func()) {
-	id := string(r.id)
-	switch {
-	// A probe tests a server's access to the checkpoint location. With Write the server writes a probe file there, and
-	// otherwise it looks for that file. Restart has a stream job ignore the checkpoints of earlier jobs.
-	case o.Probe != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Probe{Probe: &parleyv1.Probe{
-			Job:     id,
-			Spec:    r.machine.Job().Canonical(),
-			Write:   o.Probe.Write,
-			Find:    o.Probe.Find,
-			Restart: o.Probe.Restart,
-		}}
+	body := o.Message.Content()
+	parleyv1.SetJob(body, r.id)
+	switch m := body.(type) {
+	case *parleyv1.Scan:
+		return r.completeScan(m, o.Listings)
+	case *parleyv1.Fit:
+		return r.completeFit(m)
+	case *parleyv1.Prepare:
+		return r.completePrepare(m)
+	case *parleyv1.Create:
+		return r.completeCreate(m)
+	case *parleyv1.Commit:
+		return r.completeCommit(m, o.Checkpoint)
+	case *parleyv1.Save:
+		return r.completeSave(m, o.Model)
+	case *parleyv1.StreamOrder:
+		return r.completeStreamOrder(m, o)
+	case *parleyv1.Probe:
+		m.Spec = r.machine.Job().Canonical()
 		// Find asks for the existing checkpoints, each of which names the hash of the plan that it was written under.
-		if p := r.machine.Plan(); o.Probe.Find && p != nil {
-			fill = func() { p.Hash() } // cache the hash now, since the machine will need it under the lock
+		if p := r.machine.Plan(); m.Find && p != nil {
+			return func() { p.Hash() } // cache the hash now, since the machine will need it under the lock
 		}
-	case o.Recall != nil:
-		recall := &parleyv1.Recall{Job: id, Spec: r.machine.Job().Canonical(), File: uint32(o.Recall.File)}
-		if o.Recall.From != nil {
-			recall.From = encodeCheckpointName(*o.Recall.From)
-		}
-		m.Body = &parleyv1.CoordinatorMessage_Recall{Recall: recall}
-	// Snapshot has a server write its ranges for a checkpoint, possibly only their changes since the checkpoint in the
-	// directory Last. Commit then completes the checkpoint by writing its manifest.
-	case o.Snapshot != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Snapshot{Snapshot: &parleyv1.Snapshot{
-			Job:    id,
-			Name:   encodeCheckpointName(o.Snapshot.Checkpoint),
-			Ranges: rpc.Numbers[uint32](o.Ranges),
-			Last:   o.Snapshot.Last,
-		}}
-	case o.Commit != nil:
-		c := &parleyv1.Commit{
-			Job:  id,
-			Name: encodeCheckpointName(o.Commit.Checkpoint),
-			Keep: uint32(r.job.Run.Checkpoint.Keep),
-			Pass: r.pass,
-		}
-		manifest := r.packCheckpoint(o.Commit)
-		packed := r.packedForTraining()
-		m.Body = &parleyv1.CoordinatorMessage_Commit{Commit: c}
-		fill = func() {
-			c.Manifest = manifest()
-			if o.Commit.Stream == nil { // a stream's manifest has all that it has fitted
-				c.Fitted = buffer.Map(packed.fitted(), encodeFittedFile)
-			}
-		}
+	case *parleyv1.Recall:
+		m.Spec = r.machine.Job().Canonical()
+	case *parleyv1.Yield:
+		m.Spec = r.machine.Job().Canonical()
+	case *parleyv1.CopyOrder:
+		m.Spec = r.machine.Job().Canonical()
+		m.Ranges = uint32(len(r.machine.Plan().Ranges))
+	case *parleyv1.End:
+		m.ReleaseStaged = r.leavesStagedRows()
 	}
-	return fill
+	return nil
 }
 
-// encodePlacement is encode for the orders that move ranges and workers. They leave nothing to fill. Route tells a
-// trainer where the ranges are, and Yield has a server hand one over. Copy starts or stops replication, and Promote
-// puts replicas in the place of lost ranges.
-func (r *jobRecord) encodePlacement(m *parleyv1.CoordinatorMessage, o coordinator.Order) {
-	id := string(r.id)
-	spec := r.machine.Job().Canonical
-	switch {
-	// Floor is the lowest valid term since the last rollback. The trainer ends its workers that have lower ones.
-	case o.Route != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Route{Route: &parleyv1.Route{
-			Job:    id,
-			Ranges: o.Route.Servers,
-			Floor:  uint64(o.Route.Floor),
-		}}
-	case o.Yield != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Yield{Yield: &parleyv1.Yield{
-			Job:   id,
-			Spec:  spec(),
-			Range: uint32(o.Yield.Range),
-			To:    o.Yield.To,
-		}}
-	// View tells a replica from earlier ones of its range. Whole says that the range has just moved to this server, and
-	// has served no worker there yet. Forget has the server that holds the replica delete it.
-	case o.Copy != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Copy{Copy: &parleyv1.CopyOrder{
-			Job:    id,
-			Spec:   spec(),
-			Range:  uint32(o.Copy.Range),
-			Ranges: uint32(len(r.machine.Plan().Ranges)),
-			To:     o.Copy.To,
-			View:   uint32(o.Copy.View),
-			Whole:  o.Copy.Whole,
-			Forget: o.Copy.Forget,
-		}}
-	case o.Promote != nil:
-		p := &parleyv1.Promote{
-			Job:    id,
-			Copies: rpc.Numbers[uint32](o.Promote.Copies),
-			Terms:  rpc.Numbers[uint64](o.Promote.Terms),
-		}
-		m.Body = &parleyv1.CoordinatorMessage_Promote{Promote: p}
-	case o.Fence != nil:
-		f := &parleyv1.FenceOrder{Job: id, Ranges: rpc.Numbers[uint32](o.Ranges)}
-		for _, x := range o.Fence {
-			f.Fences = append(f.Fences, &parleyv1.Fence{Worker: uint32(x.Worker), Term: uint64(x.Term)})
-		}
-		m.Body = &parleyv1.CoordinatorMessage_Fence{Fence: f}
-	case o.Assign != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Assign{Assign: &parleyv1.Assign{
-			Job:     id,
-			Workers: buffer.Map(o.Assign, encodeAssignment),
-		}}
-	// Release has running workers end before the round Until.
-	case o.Release != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Release{Release: &parleyv1.Release{
-			Job:     id,
-			Workers: buffer.Map(o.Release, encodeAssignment),
-		}}
+func (r *jobRecord) completeScan(m *parleyv1.Scan, listings coordinator.Listings) (fill func()) {
+	m.Spec = r.machine.Job().Canonical()
+	m.Pass = r.pass
+	return func() {
+		m.Train = encodeSharedScan(listings.Train)
+		m.Test = encodeSharedScan(listings.Test)
 	}
 }
 
-// encodeSave sets the fields of an order to write the model. fill is as for encode. Ahead lets the node begin while the
-// evaluation still runs. With Compare or MeasureOnly the model is only measured, and not kept.
-func (r *jobRecord) encodeSave(s *parleyv1.Save, o *coordinator.SaveModelOrder) (fill func()) {
-	s.Job = string(r.id)
-	s.Ranges = o.Servers
-	s.Trainers = o.Trainers
-	s.Pass = r.pass
-	s.Ahead = o.Ahead
-	s.Era = uint64(o.Era)
-	if o.Compare {
-		s.Compare = r.machine.Job().Canonical()
-	}
-	model := r.packModel(o.Metrics, o.MeasureOnly)
+func (r *jobRecord) completeFit(m *parleyv1.Fit) (fill func()) {
+	m.Spec = r.machine.Job().Canonical()
+	m.Pass = r.pass
+	m.Trainers = r.machine.Placement().TrainerAddresses()
+	m.Merge = true
+	// Scans returns the manifests by which the units are read. Those for training exist only after the fit.
+	packed := r.packedOf(r.machine.Scans())
+	return func() { m.Train, m.Test = packed.manifests() }
+}
+
+func (r *jobRecord) completePrepare(m *parleyv1.Prepare) (fill func()) {
+	m.Spec = r.machine.Job().Canonical()
+	m.Pass = r.pass
+	m.Trainers = r.machine.Placement().TrainerAddresses()
 	packed := r.packedForTraining()
-	if o.Home { // the coordinator's own node gets the other files from ModelFiles
-		return func() { s.Model = model() }
+	return func() {
+		m.Train, m.Test = packed.manifests()
+		packed.stored() // cache it now, since it will be needed under the lock
+	}
+}
+
+func (r *jobRecord) completeCommit(m *parleyv1.Commit, contents *coordinator.CheckpointContents) (fill func()) {
+	m.Keep = uint32(r.job.Run.Checkpoint.Keep)
+	m.Pass = r.pass
+	manifest := r.packCheckpoint(m.GetName().GetVersion(), contents)
+	packed := r.packedForTraining()
+	return func() {
+		m.Manifest = manifest()
+		if contents.Stream == nil { // a stream's manifest has all that it has fitted
+			m.Fitted = buffer.Map(packed.fitted(), encodeFittedFile)
+		}
+	}
+}
+
+func (r *jobRecord) completeSave(m *parleyv1.Save, request coordinator.ModelRequest) (fill func()) {
+	m.Pass = r.pass
+	if m.Compare {
+		m.Spec = r.machine.Job().Canonical()
+	}
+	model := r.packModel(request.Metrics, request.MeasureOnly)
+	packed := r.packedForTraining()
+	if request.Home { // the coordinator's own node gets the other files from ModelFiles
+		return func() { m.Model = model() }
 	}
 	return func() {
-		s.Model = model()
-		s.Files = packed.packedFiles()
+		m.Model = model()
+		m.Files = packed.packedFiles()
 	}
 }
 
-// encodeStreamOrder sets the fields of a stream job's order. fill is as for encode. An order to install a published
-// model also carries the report that goes with it.
-func (r *jobRecord) encodeStreamOrder(s *parleyv1.StreamOrder, o *coordinator.StreamOrder) (fill func()) {
-	if o.Fit != nil || o.Install != nil {
-		s.Spec = r.spec
+// completeStreamOrder also gives an order to install a published model the report that goes with it.
+func (r *jobRecord) completeStreamOrder(m *parleyv1.StreamOrder, o coordinator.Order) (fill func()) {
+	if o.Stream.Fit != nil || o.Stream.Install != nil {
+		m.Spec = r.spec
 	}
-	if o.Install != nil {
-		o.Install.Report = mustMarshal(report.New(r.job, r.hooks, *o.Result, r.version, len(r.orderedNodes)))
+	if o.Stream.Install != nil {
+		o.Stream.Install.Report = mustMarshal(report.New(r.job, r.hooks, *o.Result, r.version, len(r.orderedNodes)))
 	}
-	s.Order = mustMarshal(o.Order)
-	if o.Save == nil {
+	m.Order = mustMarshal(o.Stream)
+	if m.Save == nil {
 		return nil
 	}
-	s.Save = new(parleyv1.Save)
-	return r.encodeSave(s.Save, o.Save)
+	m.Save.Job = m.Job
+	return r.completeSave(m.Save, o.Model)
 }
 
-// encodeAssignment converts the assignment of a worker to a trainer.
-func encodeAssignment(a coordinator.Assignment) *parleyv1.Assignment {
-	return &parleyv1.Assignment{
-		Worker: uint32(a.Worker),
-		Term:   uint64(a.Term),
-		Round:  uint64(a.Round),
-		Until:  uint64(a.Until),
-	}
-}
-
-// encodeCreate describes ranges to a server, which knows nothing of data or plans. fillCreate adds the large fields.
-// Terms below Floor are rejected, PerTally is the number of rounds in an epoch, and the keys below Penalized are
-// regularized. Wide says that the model is too large for dense storage.
-func (r *jobRecord) encodeCreate(o *coordinator.CreateRangesOrder) *parleyv1.Create {
+// completeCreate describes the ranges, of which the machine has given only the IDs.
+func (r *jobRecord) completeCreate(m *parleyv1.Create) (fill func()) {
 	p := r.machine.Plan()
-	c := &parleyv1.Create{
-		Job:       string(r.id),
-		Spec:      r.machine.Job().Canonical(),
-		Era:       uint64(o.Era),
-		Floor:     uint64(o.Floor),
-		PerTally:  uint64(p.PerEpoch),
-		Penalized: uint64(p.Penalized()),
-		Pass:      r.pass,
-		Wide:      p.Wide(),
-		Keys:      uint64(p.Keys),
-	}
+	m.Spec = r.machine.Job().Canonical()
+	m.Pass = r.pass
+	m.PerTally = p.PerEpoch
+	m.Penalized = p.Penalized()
+	m.Wide = p.Wide()
+	m.Keys = p.Keys
+	m.Layers = rpc.Numbers[uint64](p.Layers)
 	used, _ := p.UsedKeys()
 	// used estimates how many parameters of the whole model belong to columns that occur in the data. A server can
 	// derive its share of them only if they are evenly spread, as with hashed columns or a table, or if it has all
 	// ranges.
-	if p.Hashed() || !p.Train.Sparse || len(o.Ranges) == len(p.Ranges) {
-		c.Used = uint64(used)
+	if p.Hashed() || !p.Train.Sparse || len(m.Ranges) == len(p.Ranges) {
+		m.Used = uint64(used)
 	}
-	// Layers has the sizes of a network's layers, and is empty for other models.
-	c.Layers = rpc.Numbers[uint64](p.Layers)
-	if o.From != nil {
-		c.From = encodeCheckpointName(*o.From)
+	for _, x := range m.Ranges {
+		planned := p.Ranges[x.Range]
+		x.Lo, x.Hi = planned.Lo, planned.Hi
+		x.Dense = planned.Dense
+		x.Width = uint32(planned.Width)
 	}
-	// A range has the keys [Lo, Hi), in groups of Width that travel together. If it is Dense, each round updates all.
-	for _, id := range o.Ranges {
-		r := p.Ranges[id]
-		c.Ranges = append(c.Ranges, &parleyv1.Range{
-			Range: uint32(id),
-			Lo:    uint64(r.Lo),
-			Hi:    uint64(r.Hi),
-			Dense: r.Dense,
-			Width: uint32(r.Width),
-		})
+	if seed := r.machine.Seed(); seed != nil && m.From == nil {
+		m.Seed = rpc.Pack(seed)
 	}
-	return c
+	return r.fillCreate(m)
 }
 
 // fillCreate returns the fill function of an order to create ranges, or nil if it needs none. The function adds either
@@ -425,15 +257,15 @@ func (r *jobRecord) packModel(metrics map[plan.Set]map[string]float64, measureOn
 
 // packCheckpoint returns a function that encodes a checkpoint's manifest without the lock. The manifest lists the parts
 // that the servers have written, and has what parley resume needs to continue the job.
-func (r *jobRecord) packCheckpoint(o *coordinator.CommitCheckpointOrder) func() []byte {
+func (r *jobRecord) packCheckpoint(version param.Version, o *coordinator.CheckpointContents) func() []byte {
 	p := r.machine.Plan()
-	epoch, _ := p.Position(param.Round(o.Version))
+	epoch, _ := p.Position(param.Round(version))
 	m := checkpoint.Manifest{
 		Job:      r.id,
 		Name:     r.job.Name,
 		Spec:     r.machine.Job().Public().Canonical(),
 		DataHash: p.Train.SHA256,
-		Version:  o.Version,
+		Version:  version,
 		Epoch:    epoch,
 		Rounds:   p.Rounds,
 		Keys:     p.Keys,
@@ -482,11 +314,6 @@ type checkpointExtra struct {
 // mustMarshal is for values that always have a JSON encoding. Metrics encode NaN as null.
 func mustMarshal(x any) []byte { return panics.Must(json.Marshal(x)) }
 
-// encodeCheckpointName converts the name of a checkpoint.
-func encodeCheckpointName(c coordinator.Checkpoint) *parleyv1.CheckpointName {
-	return &parleyv1.CheckpointName{Dir: c.Dir, Version: uint64(c.Version)}
-}
-
 // encodeTiming converts a job's timing for its status.
 func encodeTiming(t coordinator.Timing) *parleyv1.Timing {
 	m := &parleyv1.Timing{PerEpoch: uint64(t.PerEpoch)}
@@ -497,7 +324,7 @@ func encodeTiming(t coordinator.Timing) *parleyv1.Timing {
 		m.Workers = append(m.Workers, &parleyv1.WorkerTiming{
 			Worker: uint32(w.Worker),
 			Node:   string(w.Node),
-			Spent:  rpc.Spent(w.Spent),
+			Spent:  parleyv1.SpentOf(w.Spent),
 		})
 	}
 	return m

@@ -31,7 +31,7 @@ func encodeFittedFile(p *dictionary.Part) *parleyv1.FittedFile {
 
 // decodeRecalled converts the list of checkpoints, or a file of fitted data.
 func decodeRecalled(m *parleyv1.Recalled) coordinator.RecallResponse {
-	r := coordinator.RecallResponse{Found: buffer.Map(m.GetFound(), decodeFound), Err: rpc.FromFault(m.GetFault())}
+	r := coordinator.RecallResponse{Found: buffer.Map(m.GetFound(), decodeFound), Err: m.GetFault().Err()}
 	if r.Err != nil {
 		return r
 	}

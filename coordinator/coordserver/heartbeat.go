@@ -52,7 +52,7 @@ func (x *session) acknowledge(now time.Time, sequence uint64, silent, vacant []s
 		Silent:       silent,
 		Vacant:       vacant,
 	}
-	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Ack{Ack: ack}})
+	x.out.Put(parleyv1.ToAgent(ack))
 }
 
 // leaseOf returns how long a node may be silent before it counts as failed. Without load, two kinds of node get the
@@ -169,7 +169,7 @@ func (ms *membership) leaseExpiredLocked(now time.Time, x *session) bool {
 // noteHeartbeat keeps what a heartbeat says of the node.
 func (x *session) noteHeartbeat(now time.Time, h *parleyv1.Heartbeat) {
 	x.idle = h.GetIdle()
-	x.noWorkers = len(h.GetWorkers()) == 0
+	x.noWorkers = !hasWorkers(h)
 	x.member.Counters = decodeCounters(now, h.GetCounters())
 	x.member.MemoryLimit = h.GetMemoryLimit()
 	x.load.note(x.member, h)

@@ -63,7 +63,8 @@ func (jd *jobDriver) abortLocked(r *jobRecord, cause error) {
 	// still wait for a write are canceled, and the new ones wait until the end is stored, if there is a store.
 	r.blankOrders()
 	for node := range jd.nodes.byNode {
-		r.orders = append(r.orders, coordinator.Order{To: node, End: &coordinator.EndJobOrder{Reason: cause.Error()}})
+		end := parleyv1.ToAgent(&parleyv1.End{Reason: cause.Error()})
+		r.orders = append(r.orders, coordinator.Order{To: node, Message: end})
 	}
 	if !jd.mustPersistFirstLocked(r) {
 		jd.releaseOrdersLocked(r, len(r.orders))

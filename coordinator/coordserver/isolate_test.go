@@ -105,7 +105,7 @@ func TestPanicFailsOneJob(t *testing.T) {
 		})),
 		"report": func(w *world, n *agent, id string) {
 			w.withRecord(id, func(r *jobRecord) {
-				r.machine.Step(time.Now(), "n", coordinator.SaveModelResponse{})
+				r.machine.Step(time.Now(), "n", &parleyv1.Saved{})
 				r.machine.ReleaseData()
 				w.server.driver.dispatchLocked(r)
 			})

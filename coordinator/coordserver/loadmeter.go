@@ -42,14 +42,16 @@ const (
 func (l *loadMeter) note(m coordinator.Member, h *parleyv1.Heartbeat) {
 	now := m.Counters
 	versions := uint64(0)
-	for _, r := range h.GetRanges() {
-		versions += r.GetVersion()
-	}
-	for _, w := range h.GetWorkers() {
-		versions += w.GetRound()
+	for _, progress := range h.GetJobs() {
+		for _, r := range progress.GetRanges() {
+			versions += uint64(r.GetVersion())
+		}
+		for _, w := range progress.GetWorkers() {
+			versions += uint64(w.GetRound())
+		}
 	}
 	// The work of a trainer that has no workers and is no server says nothing about its rounds, so it is not measured.
-	if versions != l.versions || l.since.At.IsZero() || !m.Server && len(h.GetWorkers()) == 0 {
+	if versions != l.versions || l.since.At.IsZero() || !m.Server && !hasWorkers(h) {
 		l.since = now
 		l.versions = versions
 	}
@@ -64,6 +66,16 @@ func (l *loadMeter) note(m coordinator.Member, h *parleyv1.Heartbeat) {
 		l.loadedAt = now.At
 	}
 	l.since = now
+}
+
+// hasWorkers reports whether a heartbeat lists a worker of any job.
+func hasWorkers(h *parleyv1.Heartbeat) bool {
+	for _, progress := range h.GetJobs() {
+		if len(progress.GetWorkers()) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // underLoad reports whether the node was under load when it was last heard. A node that is idle, which means that its

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -20,7 +21,7 @@ func TestLeaseOfTrainerUnderLoad(t *testing.T) {
 			for i := range int64(40) {
 				h := &parleyv1.Heartbeat{Counters: &parleyv1.Counters{Cpu: i * int64(beat)}}
 				if i >= c.reading {
-					h.Workers = []*parleyv1.WorkerStatus{{Round: uint64(i * c.rounds)}}
+					h.Jobs = withWorkers(&parleyv1.WorkerStatus{Round: param.Round(i * c.rounds)})
 				}
 				a.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Heartbeat{Heartbeat: h}})
 				w.pass(beat)
@@ -52,7 +53,8 @@ func TestLeaseUnderLoad(t *testing.T) {
 			for i := range c.beats {
 				n := min(i, 20)
 				a.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Heartbeat{Heartbeat: &parleyv1.Heartbeat{
-					Counters: &parleyv1.Counters{Cpu: n * c.cpu, Received: n * c.bytes}, Ranges: []*parleyv1.RangeStatus{{Version: uint64(n * c.rounds)}}}}})
+					Counters: &parleyv1.Counters{Cpu: n * c.cpu, Received: n * c.bytes},
+					Jobs:     map[string]*parleyv1.JobProgress{"j": {Ranges: []*parleyv1.RangeStatus{{Version: param.Version(n * c.rounds)}}}}}}})
 				w.pass(beat)
 			}
 			w.pass(10 * time.Second)

@@ -254,7 +254,7 @@ func (a *agent) orders(which func(*parleyv1.CoordinatorMessage) bool) (out []*pa
 // works makes an agent do all that it is told at once and well, but for what skip
 // says.
 func (a *agent) works(skip ...func(*parleyv1.CoordinatorMessage) bool) *agent {
-	var ranges []uint32
+	var ranges []param.RangeID
 	obey := func(m *parleyv1.CoordinatorMessage) {
 		for _, s := range skip {
 			if s(m) {
@@ -304,7 +304,7 @@ func (a *agent) works(skip ...func(*parleyv1.CoordinatorMessage) bool) *agent {
 
 // finished is the heartbeat of a server whose ranges have seen all rounds, of the
 // last job that it made ranges for.
-func finished(a *agent, ranges []uint32) *parleyv1.Heartbeat {
+func finished(a *agent, ranges []param.RangeID) *parleyv1.Heartbeat {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	id := ""
@@ -314,15 +314,20 @@ func finished(a *agent, ranges []uint32) *parleyv1.Heartbeat {
 		}
 	}
 	p := plan.New(testJob(a.t), testManifest())
-	h := &parleyv1.Heartbeat{}
+	progress := new(parleyv1.JobProgress)
 	for _, r := range slices.Compact(slices.Sorted(slices.Values(ranges))) {
-		s := &parleyv1.RangeStatus{Job: id, Range: r, Version: uint64(p.Rounds), Rows: 200}
+		s := &parleyv1.RangeStatus{Range: r, Version: param.Version(p.Rounds), Rows: 200}
 		if r == 0 {
 			s.Tallies = []*parleyv1.Tally{{Rows: 100, Loss: 60}, {Rows: 200, Loss: 100}}
 		}
-		h.Ranges = append(h.Ranges, s)
+		progress.Ranges = append(progress.Ranges, s)
 	}
-	return h
+	return &parleyv1.Heartbeat{Jobs: map[string]*parleyv1.JobProgress{id: progress}}
+}
+
+// withWorkers returns the jobs of a heartbeat that has some workers of the job j.
+func withWorkers(workers ...*parleyv1.WorkerStatus) map[string]*parleyv1.JobProgress {
+	return map[string]*parleyv1.JobProgress{"j": {Workers: workers}}
 }
 
 // watched is what a Watch has told.

@@ -76,8 +76,7 @@ func (ms *membership) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc
 		return nil, err
 	}
 	x.out = rpc.NewQueue[*parleyv1.CoordinatorMessage]()
-	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Welcome{Welcome: &parleyv1.Welcome{
-		Node: string(ms.config.Node)}}})
+	x.out.Put(parleyv1.ToAgent(&parleyv1.Welcome{Node: string(ms.config.Node)}))
 	now := ms.nowLocked()
 	x.member.Counters = decodeCounters(now, hello.GetCounters())
 	x.heartbeat = heartbeatTracker{last: now, gap: time.Second} // a long gap, until heartbeats have proved regular
@@ -110,12 +109,12 @@ func (ms *membership) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc
 // gone on without it.
 func (ms *membership) reconcileHoldingsLocked(
 	x *session, list []*parleyv1.Holding,
-) map[param.JobID]coordinator.NodeInventory {
-	held := map[param.JobID]coordinator.NodeInventory{}
+) map[param.JobID]*parleyv1.Holding {
+	held := map[param.JobID]*parleyv1.Holding{}
 	for _, h := range list {
 		id := param.JobID(h.GetJob())
 		if r := ms.jobs.byID[id]; r != nil && r.machine.TakingOver() {
-			held[id] = decodeInventory(h)
+			held[id] = h
 			continue
 		}
 		x.disown(h.GetJob())
@@ -257,7 +256,7 @@ func (ms *membership) releaseDrainedLocked() {
 			x.drainDelayed = ms.driver.anyJobLocked(delayed)
 			return false
 		}
-		x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Drained{Drained: &parleyv1.Drained{}}})
+		x.out.Put(parleyv1.ToAgent(&parleyv1.Drained{}))
 		return true
 	})
 }

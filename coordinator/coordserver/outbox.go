@@ -25,7 +25,7 @@ import (
 // outgoingOrder is an order that is waiting to be sent to a session.
 type outgoingOrder struct {
 	to      *session                     // the receiver, whose session may end meanwhile
-	message *parleyv1.CoordinatorMessage // the encoded order
+	message *parleyv1.CoordinatorMessage // that of the order
 	fill    func()                       // completes the message, without the lock; nil if it is complete
 	packed  *packedManifests             // from which fill takes the manifests, if the message has any
 }
@@ -113,17 +113,17 @@ func (jd *jobDriver) mustPersistFirstLocked(r *jobRecord) bool {
 		jd.replicated() && slices.ContainsFunc(r.orders, coordinator.Order.Binding)
 }
 
-// releaseOrdersLocked encodes and posts the first n orders in r.orders. Those for nodes that have left are dropped.
+// releaseOrdersLocked completes and posts the first n orders in r.orders. Those for nodes that have left are dropped.
 func (jd *jobDriver) releaseOrdersLocked(r *jobRecord, n int) {
 	orders := r.orders[:n]
 	r.orders = slices.Clone(r.orders[n:])
 	jd.guardLocked(r, func() {
 		for _, o := range orders {
 			// A stream's orders often wait for a write. If the job has ended since, their data is already freed.
-			obsolete := r.over && o.End == nil && r.job.IsStream()
+			obsolete := r.over && o.Message.GetEnd() == nil && r.job.IsStream()
 			if x := jd.nodes.byNode[o.To]; x != nil && !obsolete {
-				m, fill := r.encode(o)
-				jd.postLocked(r, outgoingOrder{to: x, message: m, fill: fill, packed: r.packed})
+				fill := r.complete(o)
+				jd.postLocked(r, outgoingOrder{to: x, message: o.Message, fill: fill, packed: r.packed})
 			}
 		}
 	})

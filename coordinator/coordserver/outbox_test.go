@@ -23,12 +23,14 @@ func TestEncodeLeavesDictionaries(t *testing.T) {
 	r.machine.Join(now, coordinator.Member{Node: "a", Trainer: true, Server: true})
 	r.machine.Step(now, "a", coordinator.ScanResponse{Train: train})
 	for name, o := range map[string]coordinator.Order{
-		"prepare": {Prepare: &coordinator.PrepareOrder{}}, "create": {Create: &coordinator.CreateRangesOrder{}},
-		"commit": {Commit: &coordinator.CommitCheckpointOrder{}}, "save": {Save: &coordinator.SaveModelOrder{}},
+		"prepare": coordinator.NewOrder(new(parleyv1.Prepare)),
+		"create":  coordinator.NewOrder(new(parleyv1.Create)),
+		"commit":  {Message: parleyv1.ToAgent(new(parleyv1.Commit)), Checkpoint: new(coordinator.CheckpointContents)},
+		"save":    coordinator.NewOrder(new(parleyv1.Save)),
 	} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		_, fill := r.encode(o)
+		fill := r.complete(o)
 		runtime.ReadMemStats(&after)
 		if n := after.TotalAlloc - before.TotalAlloc; fill == nil || n > 1<<20 {
 			t.Errorf("%s allocates %d bytes under the lock", name, n)
@@ -70,7 +72,7 @@ func TestSlowAnswer(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		a := w.connect("a", "ps", "trainer")
 		id := w.submit()
-		scanned := &parleyv1.Scanned{Job: id, Fault: rpc.Fault(fmt.Errorf("%s", bytes.Repeat([]byte("x"), 3<<20)))}
+		scanned := &parleyv1.Scanned{Job: id, Fault: parleyv1.FaultOf(fmt.Errorf("%s", bytes.Repeat([]byte("x"), 3<<20)))}
 		err := rpc.SendPieces(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Scanned{Scanned: scanned}}, a.write, func(p *parleyv1.Piece) error {
 			w.pass(time.Second)
 			return a.write(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Piece{Piece: p}})

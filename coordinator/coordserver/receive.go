@@ -36,7 +36,7 @@ func (s *Server) receive(stream parleyv1.Control_SessionServer, x *session) erro
 			err = attached.Add(p)
 			// The agent has only a window of such pieces under way, and each acknowledgement lets it send another.
 			ack := &parleyv1.HeartbeatAck{Attachment: true}
-			x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Ack{Ack: ack}})
+			x.out.Put(parleyv1.ToAgent(ack))
 		case p != nil:
 			err = pieces.Add(p, m)
 		default:
@@ -60,15 +60,12 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 		s.members.drain(x)
 		return nil
 	}
-	id := jobOf(m)
+	id := parleyv1.JobOf(m.Content())
 	var response coordinator.Response
-	var progress map[param.JobID]coordinator.NodeProgress
 	var err, panicked error
-	switch { // decode before taking the lock, since the message may be large
-	case m.GetHeartbeat() != nil:
-		progress = decodeHeartbeat(m.GetHeartbeat())
-	case m.GetDelivered() == nil && m.GetPiece() == nil:
-		panicked = s.catch("", func() { response, err = decode(m) })
+	// Decode before taking the lock, since the message may be large.
+	if m.GetHeartbeat() == nil && m.GetDelivered() == nil && m.GetPiece() == nil {
+		panicked = s.catch("", func() { response, err = decode(m.Content()) })
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -97,7 +94,7 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 		for _, active := range s.jobs.active { // an idle node's heartbeat mentions no job
 			active.machine.Measure(x.member)
 		}
-		s.progressLocked(now, x, progress, m.GetHeartbeat().GetStore())
+		s.progressLocked(now, x, m.GetHeartbeat())
 	case r == nil: // the job has been removed, or is unknown here
 	case m.GetDelivered() != nil: // the node was asked to copy an ended job's results to its output
 		s.driver.guardLocked(r, func() { s.driver.deliveredLocked(now, r, x, m.GetDelivered()) })
@@ -136,22 +133,18 @@ func (s *Server) respondLocked(now time.Time, r *jobRecord, x *session, response
 	s.members.releaseDrainedLocked() // the response may have completed the move of a draining node's last work
 }
 
-// progressLocked passes a heartbeat to the jobs that it mentions. storeWait says why the node waits for an object store
-// or the like. It names no job, so all active jobs are told of it.
-func (s *Server) progressLocked(
-	now time.Time, x *session, progress map[param.JobID]coordinator.NodeProgress, storeWait string,
-) {
-	if x.storeWait+storeWait != "" { // the node waits now, or has just stopped waiting
+// progressLocked passes a heartbeat to the jobs that it mentions. Its field Store says why the node waits for an object
+// store or the like. That names no job, so all active jobs are told of it.
+func (s *Server) progressLocked(now time.Time, x *session, h *parleyv1.Heartbeat) {
+	if x.storeWait+h.GetStore() != "" { // the node waits now, or has just stopped waiting
 		for _, r := range s.jobs.active {
-			p := progress[r.id]
-			p.Store = storeWait
-			progress[r.id] = p
+			r.machine.SetStoreWait(x.member.Node, h.GetStore())
 		}
 	}
-	x.storeWait = storeWait
-	for _, id := range slices.Sorted(maps.Keys(progress)) {
-		if r := s.jobs.byID[id]; r != nil {
-			s.driver.guardLocked(r, func() { r.machine.Step(now, x.member.Node, progress[id]) })
+	x.storeWait = h.GetStore()
+	for _, id := range slices.Sorted(maps.Keys(h.GetJobs())) {
+		if r := s.jobs.byID[param.JobID(id)]; r != nil {
+			s.driver.guardLocked(r, func() { r.machine.Step(now, x.member.Node, h.Jobs[id]) })
 			s.driver.dispatchLocked(r)
 		}
 	}

@@ -21,7 +21,6 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/job/kind"
-	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/dictionary"
@@ -268,7 +267,7 @@ func (r *jobRecord) finish(config Config) {
 		}
 	default:
 		stop, _ := errors.AsType[coordinator.StopError](cause)
-		outcome.Fault = rpc.Fault(cause)
+		outcome.Fault = parleyv1.FaultOf(cause)
 		// NoCheckpoint is not the opposite of HasCheckpoint. It says that the job was to resume, and could use none of
 		// the checkpoints that it found.
 		outcome.NoCheckpoint = new(errors.Is(cause, coordinator.ErrNoCheckpoint))

@@ -147,7 +147,7 @@ func (rt *retention) sendForgetLocked(forget *parleyv1.Forget, nodes ...*session
 		forget = &parleyv1.Forget{Job: forget.GetJob()}
 	}
 	for _, x := range nodes {
-		x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Forget{Forget: forget}})
+		x.out.Put(parleyv1.ToAgent(forget))
 	}
 }
 

@@ -38,7 +38,7 @@ type session struct {
 
 	// inventory is the work that the node has brought along, for the jobs that were being taken over when it
 	// registered.
-	inventory map[param.JobID]coordinator.NodeInventory
+	inventory map[param.JobID]*parleyv1.Holding
 	// unchecked says that the node gets no work yet, because its first dial-back has not ended: see linkWatcher.
 	unchecked bool
 
@@ -167,7 +167,7 @@ func (l sendLimiter) send(
 		}
 	}
 	return rpc.SendPieces(m, stream.Send, func(p *parleyv1.Piece) error {
-		return stream.Send(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Piece{Piece: p}})
+		return stream.Send(parleyv1.ToAgent(p))
 	})
 }
 
@@ -189,9 +189,8 @@ func (r *jobRecord) announceNodes(now time.Time, nodes []*session) {
 		r.machine.Step(now, rest[0].member.Node, rest[0].inventory[r.id])
 	}
 	for _, x := range rest {
-		// The takeover has just ended without this node, so its state of the job is stale. Any says that it has such
-		// state.
-		if x.inventory[r.id].Any {
+		// The takeover has just ended without this node, so its state of the job is stale.
+		if x.inventory[r.id] != nil {
 			x.disown(string(r.id))
 		}
 	}
@@ -202,8 +201,7 @@ func (r *jobRecord) announceNodes(now time.Time, nodes []*session) {
 
 // disown ends a node's work on a job that goes on without it.
 func (x *session) disown(job string) {
-	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_End{End: &parleyv1.End{
-		Job: job, Reason: "the node's session had ended", Disowned: true}}})
+	x.out.Put(parleyv1.ToAgent(&parleyv1.End{Job: job, Reason: "the node's session had ended", Disowned: true}))
 }
 
 // join tells a job's machine of members, or of changes to them. A node that is too small for the job joins without its

@@ -24,7 +24,7 @@ func TestLeaseOfSlowTrainer(t *testing.T) {
 			t.Helper()
 			a := w.connect(name, "trainer")
 			defer a.cancel()
-			a.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Heartbeat{Heartbeat: &parleyv1.Heartbeat{Workers: workers}}})
+			a.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Heartbeat{Heartbeat: &parleyv1.Heartbeat{Jobs: withWorkers(workers...)}}})
 			w.pass(lease - tickEvery)
 			before := w.members()
 			if w.pass(3 * tickEvery); len(before) != 1 || len(w.members()) != 0 {
@@ -32,7 +32,7 @@ func TestLeaseOfSlowTrainer(t *testing.T) {
 			}
 		}
 		lasts("fits", DefaultServerLease)
-		worker := &parleyv1.WorkerStatus{Job: "j"}
+		worker := &parleyv1.WorkerStatus{}
 		for _, times := range []time.Duration{1, 2, 4, 8, 10, 10} {
 			lasts("trains", times*DefaultLease, worker)
 		}
@@ -341,7 +341,8 @@ func TestUnknownJob(t *testing.T) {
 			{Body: &parleyv1.AgentMessage_Saved{Saved: &parleyv1.Saved{Job: "x"}}},
 			{Body: &parleyv1.AgentMessage_Refused{Refused: &parleyv1.Refused{Job: "x"}}},
 			{Body: &parleyv1.AgentMessage_Heartbeat{Heartbeat: &parleyv1.Heartbeat{
-				Workers: []*parleyv1.WorkerStatus{{Job: "x", Worker: 9}}, Ranges: []*parleyv1.RangeStatus{{Job: "x", Range: 9}}}}},
+				Jobs: map[string]*parleyv1.JobProgress{"x": {
+					Workers: []*parleyv1.WorkerStatus{{Worker: 9}}, Ranges: []*parleyv1.RangeStatus{{Range: 9}}}}}}},
 		} {
 			a.send(m)
 		}

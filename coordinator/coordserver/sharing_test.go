@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"parley/internal/job"
-	"parley/internal/net/rpc"
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -30,7 +29,7 @@ func (a *agent) lacks(id string, rivals ...param.JobID) {
 	err := &param.Error{Kind: param.Full, Err: fmt.Errorf("job %s is out of memory", id),
 		Shortage: &param.Shortage{Node: param.NodeID(a.name), Rivals: rivals}}
 	a.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Heartbeat{Heartbeat: &parleyv1.Heartbeat{
-		Failed: map[string]*parleyv1.Fault{id: rpc.Fault(err)}}}})
+		Jobs: map[string]*parleyv1.JobProgress{id: {Fault: parleyv1.FaultOf(err)}}}}})
 	synctest.Wait()
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/testing/fieldtest"
-	parleyv1 "parley/proto/parley/v1"
 )
 
 // TestStatusArrives: all that a machine says of its job is in the message of it, and is still
@@ -46,12 +45,4 @@ func TestStatusArrives(t *testing.T) {
 	if got, want := string(m.GetTiming().GetUtilization()), string(mustMarshal(timing.Utilization)); got != want {
 		t.Errorf("utilization %s, want %s", got, want)
 	}
-}
-
-// TestHeartbeatArrives: a machine gets all that nodes tell of their workers and ranges.
-func TestHeartbeatArrives(t *testing.T) {
-	known := fieldtest.Copy{Left: map[string]string{"Job": "the machine is the job's"}}
-	worker, r := fieldtest.Filled[parleyv1.WorkerStatus](), fieldtest.Filled[parleyv1.RangeStatus]()
-	known.Check(t, worker, decodeWorker(worker))
-	known.Check(t, r, decodeRange(r))
 }

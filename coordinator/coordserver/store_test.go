@@ -68,7 +68,7 @@ func TestEpochAwaitsScores(t *testing.T) {
 	id := panics.Must(s.Submit(t.Context(), &parleyv1.SubmitRequest{Spec: testJob(t).Canonical()})).GetJob()
 	driver := s.driver
 	r := driver.jobs.byID[param.JobID(id)]
-	r.orders = []coordinator.Order{{To: "s", AfterScores: true}}
+	r.orders = []coordinator.Order{{To: "s", Message: parleyv1.ToAgent(new(parleyv1.FenceOrder)), AfterScores: true}}
 	if !driver.mustPersistFirstLocked(r) {
 		t.Error("the order does not wait")
 	}

@@ -255,7 +255,7 @@ func (w *linkWatcher) tellAbsentLocked(now time.Time) {
 
 // tellAbsent sends the node the list of those that are left out or were recently lost.
 func (x *session) tellAbsent(absent *parleyv1.Absent) {
-	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Absent{Absent: absent}})
+	x.out.Put(parleyv1.ToAgent(absent))
 }
 
 // condition says whether load may explain a timeout of the node. Timeouts between Quiet nodes soon count as a broken

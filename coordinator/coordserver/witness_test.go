@@ -34,7 +34,7 @@ func TestWitness(t *testing.T) {
 			for i := range int64(20) {
 				w.pass(beat)
 				send(witness, &parleyv1.Heartbeat{})
-				send(silent, &parleyv1.Heartbeat{Workers: []*parleyv1.WorkerStatus{{}}, Counters: &parleyv1.Counters{Cpu: i * int64(c.cpu)}})
+				send(silent, &parleyv1.Heartbeat{Jobs: withWorkers(&parleyv1.WorkerStatus{}), Counters: &parleyv1.Counters{Cpu: i * int64(c.cpu)}})
 			}
 			began := time.Now()
 			if c.restarted {

@@ -292,10 +292,10 @@ func (a *Agent) session(ctx context.Context, address string) error {
 	}(time.Now())
 	defer s.close(cancel)
 	defer a.inSession.Store(false)
-	s.out.Put(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Hello{Hello: &parleyv1.Hello{
+	s.out.Put(parleyv1.ToCoordinator(&parleyv1.Hello{
 		Node: string(a.config.Node), Label: a.config.Label, Roles: a.config.Roles, Bind: a.config.Bind, Version: a.config.Version, Cores: a.config.Cores, Counters: a.config.Counters(),
 		Protocol: protocol.Version, Holds: a.adoptedBy(s),
-		Gpus: uint32(a.config.GPUs), MemoryLimit: a.config.MemoryLimit, Predecessor: a.config.Predecessor}}})
+		Gpus: uint32(a.config.GPUs), MemoryLimit: a.config.MemoryLimit, Predecessor: a.config.Predecessor}))
 	s.group.Go(func() { cancel(s.out.Each(ctx, s.sendOne)) })
 	s.group.Go(func() { cancel(s.heartbeats(ctx, address)) })
 	s.group.Go(func() { a.config.Monitor.Run(ctx) })

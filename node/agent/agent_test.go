@@ -243,7 +243,7 @@ func TestRanges(t *testing.T) {
 		if told := w.order(create("j", &parleyv1.Range{Range: 0, Lo: 0, Hi: 5, Width: 1}, &parleyv1.Range{Range: 2, Lo: 9, Hi: 12, Width: 1})); len(told) != 1 || told[0].GetCreated() == nil || told[0].GetCreated().GetFault() != nil {
 			t.Fatalf("answers %v", told)
 		}
-		told := w.order(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Fence{Fence: &parleyv1.FenceOrder{Job: "j", Ranges: []uint32{0, 2}, Fences: []*parleyv1.Fence{{Worker: 1, Term: 3}}}}})
+		told := w.order(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Fence{Fence: &parleyv1.FenceOrder{Job: "j", Ranges: []param.RangeID{0, 2}, Fences: []*parleyv1.Fence{{Worker: 1, Term: 3}}}}})
 		if len(told) != 1 || len(told[0].GetFenced().GetFences()) != 1 || told[0].GetFenced().GetFences()[0].GetTerm() != 3 {
 			t.Errorf("answers %v", told)
 		}
@@ -253,7 +253,12 @@ func TestRanges(t *testing.T) {
 		w.coord.mu.Unlock()
 		w.order(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Poll{Poll: &parleyv1.Poll{}}})
 		w.coord.mu.Lock()
-		if beats := s.got[before:]; len(beats) == 0 || len(beats[0].GetHeartbeat().GetRanges()) != 2 || len(beats[0].GetHeartbeat().GetRanges()[0].GetMissing()) != 2 {
+		beats := s.got[before:]
+		var ranges []*parleyv1.RangeStatus
+		if len(beats) > 0 {
+			ranges = beats[0].GetHeartbeat().GetJobs()["j"].GetRanges()
+		}
+		if len(ranges) != 2 || len(ranges[0].GetMissing()) != 2 {
 			t.Errorf("after Poll: %v", beats)
 		}
 		w.coord.mu.Unlock()
@@ -283,7 +288,7 @@ func TestRefusals(t *testing.T) {
 		odd := create("j", &parleyv1.Range{Hi: 5, Width: 1})
 		odd.GetCreate().Spec = []byte("{")
 		w.refuses("no job", param.Invalid, odd)
-		w.refuses("fence of nothing", param.NotOwner, &parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Fence{Fence: &parleyv1.FenceOrder{Job: "j", Ranges: []uint32{0}, Fences: []*parleyv1.Fence{{}}}}})
+		w.refuses("fence of nothing", param.NotOwner, &parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Fence{Fence: &parleyv1.FenceOrder{Job: "j", Ranges: []param.RangeID{0}, Fences: []*parleyv1.Fence{{}}}}})
 		w.refuses("assign before prepare", param.NotOwner, &parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Assign{Assign: &parleyv1.Assign{Job: "j", Workers: []*parleyv1.Assignment{{Worker: 1, Term: 1}}}}})
 		w.refuses("evaluate before prepare", param.NotOwner, &parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Evaluate{Evaluate: &parleyv1.Evaluate{Job: "j", Units: []*parleyv1.Unit{{Set: "train"}}}}})
 		w.refuses("save of no model", param.Invalid, &parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Save{Save: &parleyv1.Save{Job: "j", Model: []byte("{")}}})
@@ -540,7 +545,7 @@ func writeRows(t testing.TB) string {
 // ranges that were under way end later.
 func TestSnappedIsNotChanged(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
-		c := &snapshotWriter{storage: newJobRunner(t.Context(), w.agent, "j").storage, left: 3, parts: map[uint32][]byte{}}
+		c := &snapshotWriter{storage: newJobRunner(t.Context(), w.agent, "j").storage, left: 3, parts: map[param.RangeID][]byte{}}
 		c.wrote(0, []byte("{}"), nil)
 		c.wrote(1, nil, errors.New("no space left on device"))
 		told := maps.Clone(c.parts)

@@ -19,7 +19,6 @@ import (
 	"parley/internal/artifact/versions"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
-	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/rows/dictionary"
 	"parley/internal/storage/checkpoint"
@@ -123,10 +122,9 @@ func (w *jobStorage) probe(m *parleyv1.Probe) {
 		defer cancel()
 		answer, err := w.probeStorage(ctx, m)
 		if err != nil {
-			answer = &parleyv1.Probed{Fault: rpc.Fault(err)}
+			answer = &parleyv1.Probed{Fault: parleyv1.FaultOf(err)}
 		}
-		answer.Job = string(w.id)
-		w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Probed{Probed: answer}})
+		w.send(answer)
 	})
 }
 
@@ -163,14 +161,14 @@ func encodeFound(found []checkpoint.Candidate, spec []byte) []*parleyv1.Found {
 	return buffer.Map(found, func(f checkpoint.Candidate) *parleyv1.Found {
 		m := f.Manifest
 		return &parleyv1.Found{
-			Name:     &parleyv1.CheckpointName{Dir: f.Dir, Version: uint64(m.Version)},
+			Name:     &parleyv1.CheckpointName{Dir: f.Dir, Version: m.Version},
 			PlanHash: m.PlanHash,
 			Extra:    m.Extra,
 			Optional: f.Optional || startsElsewhere(m.Spec, spec),
 			Spec:     m.Spec,
 			DataHash: m.DataHash,
-			Keys:     uint64(m.Keys),
-			Rounds:   uint64(m.Rounds),
+			Keys:     m.Keys,
+			Rounds:   m.Rounds,
 			Ranges:   uint32(len(m.Parts)),
 			Fitted:   len(m.Fitted) > 0,
 		}
@@ -226,14 +224,14 @@ func (w *jobStorage) markDone(plan string) {
 
 // snapshot copies this node's ranges when they reach a version, and writes the copies while rounds continue.
 func (w *jobStorage) snapshot(m *parleyv1.Snapshot) {
-	c := &snapshotWriter{storage: w, name: m.GetName(), on: w.writtenIn(m.GetLast()), parts: map[uint32][]byte{}, copies: semaphore.NewWeighted(maxSnapshotBytes)}
+	c := &snapshotWriter{storage: w, name: m.GetName(), on: w.writtenIn(m.GetLast()), parts: map[param.RangeID][]byte{}, copies: semaphore.NewWeighted(maxSnapshotBytes)}
 	store, err := w.opened()
 	if err != nil {
 		c.finish(err, false)
 		return
 	}
 	c.left = len(m.GetRanges())
-	passed, err := w.agent.config.Ranges.Snapshot(w.id, c.since(m.GetRanges()), param.Version(m.GetName().GetVersion()),
+	passed, err := w.agent.config.Ranges.Snapshot(w.id, c.since(m.GetRanges()), m.GetName().GetVersion(),
 		func(id param.RangeID, f *ps.FrozenRange) {
 			if f == nil {
 				c.finish(nil, true)
@@ -249,7 +247,7 @@ func (w *jobStorage) snapshot(m *parleyv1.Snapshot) {
 				c.wrote(id, text, err)
 			})
 		})
-	if param.KindOf(err) == param.Full && w.hasReached(param.Version(c.name.GetVersion())) {
+	if param.KindOf(err) == param.Full && w.hasReached(c.name.GetVersion()) {
 		w.group.Go(func() { c.writeInTurn(store, m.GetRanges(), err) })
 	} else if err != nil || passed {
 		c.finish(err, passed)
@@ -264,18 +262,18 @@ func (w *jobStorage) hasReached(version param.Version) bool {
 
 // writeInTurn copies and writes one range at a time, for a node that has no memory for all copies. That works only
 // while no rounds run, as after the last one. Otherwise the checkpoint fails with the error full.
-func (c *snapshotWriter) writeInTurn(store checkpoint.Store, ranges []uint32, full error) {
+func (c *snapshotWriter) writeInTurn(store checkpoint.Store, ranges []param.RangeID, full error) {
 	w := c.storage
 	for _, id := range ranges {
 		frozen := make(chan *ps.FrozenRange, 1) // the range is at the version, so it is copied at once or never
-		_, err := w.agent.config.Ranges.Snapshot(w.id, c.since([]uint32{id}), param.Version(c.name.GetVersion()),
+		_, err := w.agent.config.Ranges.Snapshot(w.id, c.since([]param.RangeID{id}), c.name.GetVersion(),
 			func(_ param.RangeID, f *ps.FrozenRange) { frozen <- f })
 		if len(frozen) == 0 {
 			c.finish(cmp.Or(err, full), false)
 			return
 		}
-		text, err := c.part(store, param.RangeID(id), <-frozen)
-		c.wrote(param.RangeID(id), text, err)
+		text, err := c.part(store, id, <-frozen)
+		c.wrote(id, text, err)
 		if err != nil {
 			return
 		}
@@ -292,10 +290,10 @@ func (w *jobStorage) writtenIn(dir string) map[param.RangeID]lastWrittenPart {
 }
 
 // since returns the version of each range's last full snapshot, or 0 if it is unknown.
-func (c *snapshotWriter) since(ranges []uint32) map[param.RangeID]param.Version {
+func (c *snapshotWriter) since(ranges []param.RangeID) map[param.RangeID]param.Version {
 	versions := map[param.RangeID]param.Version{}
-	for _, n := range ranges {
-		versions[param.RangeID(n)] = c.on[param.RangeID(n)].at
+	for _, id := range ranges {
+		versions[id] = c.on[id].at
 	}
 	return versions
 }
@@ -310,7 +308,7 @@ type snapshotWriter struct {
 	left    int
 	over    bool // the response has been sent
 	// JSON of checkpoint.Part, by range.
-	parts map[uint32][]byte
+	parts map[param.RangeID][]byte
 }
 
 // wrote records the outcome of one range.
@@ -320,7 +318,7 @@ func (c *snapshotWriter) wrote(id param.RangeID, text []byte, err error) {
 	if c.over { // another range has failed, and the answer with these parts may be on its way
 		return
 	}
-	c.parts[uint32(id)] = text
+	c.parts[id] = text
 	c.left--
 	if err != nil || c.left == 0 {
 		c.finishLocked(err, false)
@@ -378,8 +376,7 @@ func (c *snapshotWriter) finishLocked(err error, passed bool) {
 		return
 	}
 	c.over = true
-	c.storage.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Snapped{Snapped: &parleyv1.Snapped{
-		Job: string(c.storage.id), Name: c.name, Parts: c.parts, Passed: passed, Fault: rpc.Fault(err)}}})
+	c.storage.send(&parleyv1.Snapped{Name: c.name, Parts: c.parts, Passed: passed, Fault: parleyv1.FaultOf(err)})
 }
 
 func (w *jobStorage) openOutput(j *job.Job) (*versions.Output, error) {

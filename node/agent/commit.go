@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 
 	"parley/internal/linalg/buffer"
-	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/storage/checkpoint"
 	parleyv1 "parley/proto/parley/v1"
@@ -13,9 +12,9 @@ import (
 // commit completes a checkpoint, and prunes old ones.
 func (w *jobStorage) commit(m *parleyv1.Commit) {
 	w.group.Go(func() {
-		answer := &parleyv1.Committed{Job: string(w.id), Name: m.GetName()}
-		answer.Fault = rpc.Fault(w.complete(m, answer))
-		w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Committed{Committed: answer}})
+		answer := &parleyv1.Committed{Name: m.GetName()}
+		answer.Fault = parleyv1.FaultOf(w.complete(m, answer))
+		w.send(answer)
 	})
 }
 
@@ -45,7 +44,7 @@ func (w *jobStorage) complete(m *parleyv1.Commit, answer *parleyv1.Committed) er
 	}
 	answer.Kept = buffer.Map(left, func(e checkpoint.Entry) string { return e.Dir })
 	if held != nil { // an incremental part may be based on one whose holder was lost
-		answer.Unreplicated = rpc.Fault(held.Repair(w.ctx, left)).GetMessage()
+		answer.Unreplicated = parleyv1.FaultOf(held.Repair(w.ctx, left)).GetMessage()
 	}
 	return nil
 }

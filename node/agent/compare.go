@@ -9,7 +9,6 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/artifact/warmstart"
 	"parley/internal/job"
-	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/storage/diskspace"
 	"parley/predict"
@@ -17,7 +16,7 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// compare executes coordinator.SaveModelOrder.Compare: it assembles the job's model from the servers, and measures it
+// compare executes parleyv1.Save.Compare: it assembles the job's model from the servers, and measures it
 // beside the current version of the output. It cancels an earlier such order.
 func (w *jobRunner) compare(m *parleyv1.Save) {
 	ctx, cancel := context.WithCancel(w.ctx)
@@ -27,20 +26,20 @@ func (w *jobRunner) compare(m *parleyv1.Save) {
 	w.comparing = cancel
 	w.group.Go(func() {
 		defer cancel()
-		saved := &parleyv1.Saved{Job: string(w.id)}
+		saved := &parleyv1.Saved{}
 		c, err := w.measureCandidate(ctx, m)
 		if err == nil {
 			saved.Comparison, err = json.Marshal(c)
 		}
 		if ctx.Err() == nil {
-			saved.Fault = rpc.Fault(err)
-			w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Saved{Saved: saved}})
+			saved.Fault = parleyv1.FaultOf(err)
+			w.send(saved)
 		}
 	})
 }
 
 func (w *jobRunner) measureCandidate(ctx context.Context, m *parleyv1.Save) (*artifact.Comparison, error) {
-	j, err := job.Decode(m.GetCompare())
+	j, err := job.Decode(m.GetSpec())
 	if err != nil {
 		return nil, err
 	}

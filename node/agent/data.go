@@ -257,7 +257,7 @@ func (w *jobData) fit(m *parleyv1.Fit) {
 	w.group.Go(func() {
 		if err := w.runUnits(m); err != nil && w.ctx.Err() == nil {
 			for _, u := range m.GetUnits() { // the coordinator ignores this for units that are already done
-				w.fitted(&parleyv1.Fitted{Unit: u, Fault: rpc.Fault(err)})
+				w.fitted(&parleyv1.Fitted{Unit: u, Fault: parleyv1.FaultOf(err)})
 			}
 		}
 	})
@@ -275,13 +275,13 @@ func (w *jobData) runUnits(m *parleyv1.Fit) error {
 		return err
 	}
 	units := m.GetUnits()
-	if len(units) > 0 && plan.Set(units[0].GetSet()).IsScan() {
+	if len(units) > 0 && units[0].GetSet().IsScan() {
 		return w.scanUnits(m)
 	}
 	if j.Task != nil {
 		return w.runTask(j, m)
 	}
-	if len(units) == 0 || plan.Set(units[0].GetSet()).IsSample() { // an order without units only has the transform decoded and rows parsed ahead of training
+	if len(units) == 0 || units[0].GetSet().IsSample() { // an order without units only has the transform decoded and rows parsed ahead of training
 		return w.sampleUnits(j, m)
 	}
 	return w.fitUnits(j, m)
@@ -291,9 +291,9 @@ func (w *jobData) runUnits(m *parleyv1.Fit) error {
 // relieve the coordinator. Groups shrink towards the end, so that the cores finish together.
 func groupUnits(units []*parleyv1.Unit, most, cores int) (groups [][]*parleyv1.Unit) {
 	for len(units) > 0 {
-		n, set := 1, plan.Set(units[0].GetSet())
+		n, set := 1, units[0].GetSet()
 		merges := set == plan.SetTrain || set == plan.SetTest
-		for merges && n < min(most, len(units)/cores) && plan.Set(units[n].GetSet()) == set {
+		for merges && n < min(most, len(units)/cores) && units[n].GetSet() == set {
 			n++
 		}
 		groups, units = append(groups, units[:n]), units[n:]
@@ -315,7 +315,7 @@ func (w *jobData) eachGroup(groups [][]*parleyv1.Unit, do func(context.Context, 
 	for _, units := range groups {
 		group.Go(func() error {
 			numbers := buffer.Map(units, func(u *parleyv1.Unit) int { return int(u.GetNumber()) })
-			result, bad, err := do(ctx, plan.Set(units[0].GetSet()), numbers)
+			result, bad, err := do(ctx, units[0].GetSet(), numbers)
 			if err == nil {
 				w.fitted(&parleyv1.Fitted{Unit: units[0], Merged: units[1:], Fit: result, Bad: rpc.Pack(bad)})
 			}
@@ -326,8 +326,8 @@ func (w *jobData) eachGroup(groups [][]*parleyv1.Unit, do func(context.Context, 
 }
 
 func (w *jobData) fitted(m *parleyv1.Fitted) {
-	m.Job, m.Cached = string(w.id), w.recalled.Load()
-	w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Fitted{Fitted: m}})
+	m.Cached = w.recalled.Load()
+	w.send(m)
 }
 
 // wrap names the job key or the file that an error is about. It returns nil for nil.

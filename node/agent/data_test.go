@@ -14,8 +14,8 @@ func TestGroupUnits(t *testing.T) {
 		train, test int
 		want        []int
 	}{{13, 0, []int{4, 4, 2, 1, 1, 1}}, {2, 5, []int{2, 2, 1, 1, 1}}} {
-		train := slices.Repeat([]*parleyv1.Unit{{Set: string(plan.SetTrain)}}, c.train)
-		test := slices.Repeat([]*parleyv1.Unit{{Set: string(plan.SetTest)}}, c.test)
+		train := slices.Repeat([]*parleyv1.Unit{{Set: plan.SetTrain}}, c.train)
+		test := slices.Repeat([]*parleyv1.Unit{{Set: plan.SetTest}}, c.test)
 		var sizes []int
 		for _, group := range groupUnits(append(train, test...), 4, 2) {
 			sizes = append(sizes, len(group))

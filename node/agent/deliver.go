@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/process/panics"
 	parleyv1 "parley/proto/parley/v1"
@@ -28,8 +27,8 @@ func (s *session) deliver(m *parleyv1.Deliver) {
 				a.config.Logger.Warn("cannot remove the claim file of an ended job from its output", "job", m.GetJob(), "output", m.GetOutput(), "error", err)
 			}
 		default:
-			s.out.Put(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Delivered{Delivered: &parleyv1.Delivered{Job: m.GetJob(),
-				Found: found, Fault: rpc.Fault(err)}}})
+			s.out.Put(parleyv1.ToCoordinator(&parleyv1.Delivered{Job: m.GetJob(),
+				Found: found, Fault: parleyv1.FaultOf(err)}))
 		}
 	})
 }

@@ -16,8 +16,8 @@ func TestPanicOutlastsSession(t *testing.T) {
 		s := w.session()
 		w.coord.mu.Lock()
 		defer w.coord.mu.Unlock()
-		failed := s.got[len(s.got)-1].GetHeartbeat().GetFailed()
-		if len(w.coord.sessions) != 2 || len(failed) != 1 || !strings.Contains(failed["j"].GetMessage(), "node a: injected") {
+		failed := s.got[len(s.got)-1].GetHeartbeat().GetJobs()
+		if len(w.coord.sessions) != 2 || len(failed) != 1 || !strings.Contains(failed["j"].GetFault().GetMessage(), "node a: injected") {
 			t.Errorf("session %d reports %v", len(w.coord.sessions), failed)
 		}
 	})

@@ -10,7 +10,6 @@ import (
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
-	"parley/internal/net/rpc"
 	"parley/internal/rows/dictionary"
 	"parley/internal/storage/checkpoint"
 	parleyv1 "parley/proto/parley/v1"
@@ -58,9 +57,9 @@ func (w *jobData) fetchFromCoordinator(ctx context.Context, pass string, name di
 // recall lists the checkpoints, or reads a file of the fitted data of one.
 func (w *jobStorage) recall(m *parleyv1.Recall) {
 	w.group.Go(func() {
-		answer := &parleyv1.Recalled{Job: string(w.id), File: m.GetFile()}
-		answer.Fault = rpc.Fault(w.readForRecall(m, answer))
-		w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Recalled{Recalled: answer}})
+		answer := &parleyv1.Recalled{File: m.GetFile()}
+		answer.Fault = parleyv1.FaultOf(w.readForRecall(m, answer))
+		w.send(answer)
 	})
 }
 

@@ -67,11 +67,11 @@ func newFootprint(guard *trainerMemory, p *plan.Plan, m *parleyv1.Prepare) (*foo
 	if (node.Embedded || node.ModelFiles != nil) && dense && isTransposed(p.Layout) {
 		f.saving = min(4*int64(p.Keys), savingBytes)
 	}
-	own := &parleyv1.Create{Spec: m.GetSpec(), PerTally: uint64(p.PerEpoch), Penalized: uint64(p.Penalized()),
-		Wide: p.Wide(), Keys: uint64(p.Keys), Layers: rpc.Numbers[uint64](p.Layers)}
+	own := &parleyv1.Create{Spec: m.GetSpec(), PerTally: p.PerEpoch, Penalized: p.Penalized(),
+		Wide: p.Wide(), Keys: p.Keys, Layers: rpc.Numbers[uint64](p.Layers)}
 	for i, r := range p.Ranges {
 		if node.Embedded || m.GetRanges()[i] == node.Bind {
-			own.Ranges = append(own.Ranges, &parleyv1.Range{Range: uint32(i), Lo: uint64(r.Lo), Hi: uint64(r.Hi),
+			own.Ranges = append(own.Ranges, &parleyv1.Range{Range: param.RangeID(i), Lo: r.Lo, Hi: r.Hi,
 				Dense: r.Dense, Width: uint32(r.Width)})
 		}
 	}

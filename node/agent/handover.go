@@ -20,7 +20,7 @@ import (
 // yield hands a range over to another server.
 func (w *jobRanges) yield(m *parleyv1.Yield) {
 	w.group.Go(func() {
-		id := param.RangeID(m.GetRange())
+		id := m.GetRange()
 		err := w.handOver(m)
 		if err != nil {
 			w.agent.config.Ranges.CancelMove(w.id, id)
@@ -28,8 +28,7 @@ func (w *jobRanges) yield(m *parleyv1.Yield) {
 			w.agent.config.Ranges.Forget(w.id, id)
 			w.cancelReplication(id)
 		}
-		w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Yielded{Yielded: &parleyv1.Yielded{Job: string(w.id),
-			Range: m.GetRange(), Fault: rpc.Fault(err)}}})
+		w.send(&parleyv1.Yielded{Range: id, Fault: parleyv1.FaultOf(err)})
 	})
 }
 
@@ -107,7 +106,7 @@ func (w *jobRanges) handOver(m *parleyv1.Yield) error {
 		return err
 	}
 	defer stream.stop()
-	y, err := w.agent.config.Ranges.Yield(w.id, param.RangeID(m.GetRange()))
+	y, err := w.agent.config.Ranges.Yield(w.id, m.GetRange())
 	if err != nil {
 		return err
 	}
@@ -121,9 +120,9 @@ func (w *jobRanges) sendRange(stream *watchedTransfer, y *psserver.RangeTransfer
 	header, sections := y.Handover.Encode()
 	initial, _ := y.Spec.Initial.(randomInitializer)
 	first.Header = header
-	first.Create = &parleyv1.Create{Job: string(w.id), Spec: job, Era: uint64(y.Era),
-		PerTally: uint64(y.Spec.PerTally), Penalized: uint64(y.Spec.Penalized), Layers: initial.layers, Pass: y.Pass, Wide: y.Spec.Wide,
-		Ranges: []*parleyv1.Range{{Range: uint32(y.Spec.ID), Lo: uint64(y.Spec.Span.Lo), Hi: uint64(y.Spec.Span.Hi),
+	first.Create = &parleyv1.Create{Job: string(w.id), Spec: job, Era: int64(y.Era),
+		PerTally: y.Spec.PerTally, Penalized: y.Spec.Penalized, Layers: initial.layers, Pass: y.Pass, Wide: y.Spec.Wide,
+		Ranges: []*parleyv1.Range{{Range: y.Spec.ID, Lo: y.Spec.Span.Lo, Hi: y.Spec.Span.Hi,
 			Dense: y.Spec.Dense, Width: uint32(y.Spec.Width)}}}
 	if y.Spec.Penalty != nil {
 		first.Create.Penalty = rpc.Pack(y.Spec.Penalty)

@@ -94,7 +94,7 @@ func (r randomInitializer) Draw(values []float32, lo param.Key) { r.draw(values,
 // initializerOf returns the initializer of an order's model, or nil if its parameters start at 0.
 func initializerOf(j *job.Job, m *parleyv1.Create) ps.Initializer {
 	if h, ok := method.HooksOf(j).(initializer); ok {
-		if draw := h.Init(j, layersOf(m), param.Key(m.GetPenalized())); draw != nil {
+		if draw := h.Init(j, layersOf(m), m.GetPenalized()); draw != nil {
 			return randomInitializer{draw, m.GetLayers()}
 		}
 	}

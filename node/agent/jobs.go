@@ -7,7 +7,6 @@ import (
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/net/protocol"
-	"parley/internal/net/rpc"
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -58,8 +57,8 @@ func (a *Agent) adoptedBy(s *session) []*parleyv1.Holding {
 			h = &parleyv1.Holding{Job: string(job)}
 			holds[job] = h
 		}
-		h.Era = uint64(x.Era)
-		h.Ranges = rpc.Numbers[uint32](x.Ranges)
+		h.Era = int64(x.Era)
+		h.Ranges = x.Ranges
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"parley/internal/net/rpc"
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
@@ -15,10 +14,8 @@ func isInMemory(name *parleyv1.CheckpointName) bool { return name != nil && name
 
 // keep copies the ranges of an order. It holds up the job's later orders, since these begin the next epoch.
 func (w *jobRanges) keep(m *parleyv1.Snapshot) {
-	ids := rpc.Numbers[param.RangeID](m.GetRanges())
-	err := w.agent.config.Ranges.Keep(w.id, ids, param.Version(m.GetName().GetVersion()))
-	answer := &parleyv1.Snapped{Job: string(w.id), Name: m.GetName(), Fault: rpc.Fault(err)}
-	w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Snapped{Snapped: answer}})
+	err := w.agent.config.Ranges.Keep(w.id, m.GetRanges(), m.GetName().GetVersion())
+	w.send(&parleyv1.Snapped{Name: m.GetName(), Fault: parleyv1.FaultOf(err)})
 }
 
 // restoreKept makes ranges from their kept copies. The caller holds w.creating.

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/net/rpc"
 	"parley/internal/param"
 )
 
@@ -19,8 +18,8 @@ func TestFullTrainer(t *testing.T) {
 			s := w.session()
 			w.coord.mu.Lock()
 			defer w.coord.mu.Unlock()
-			for id, fault := range s.got[len(s.got)-1].GetHeartbeat().GetFailed() {
-				jobs, last = append(jobs, id), rpc.FromFault(fault)
+			for id, progress := range s.got[len(s.got)-1].GetHeartbeat().GetJobs() {
+				jobs, last = append(jobs, id), progress.GetFault().Err()
 			}
 			return jobs, last
 		}

@@ -139,7 +139,7 @@ func (w *jobRanges) applySeed(m *parleyv1.Create, ranges []*ps.Range) error {
 		return err
 	}
 	weights := make([]float32, m.GetKeys())
-	for i, r := range seed.Ranges(param.Key(m.GetKeys()), len(parts)) {
+	for i, r := range seed.Ranges(m.GetKeys(), len(parts)) {
 		s, err := readSnapshot(w.ctx, store, seed.Dir, parts[i])
 		if err != nil {
 			return err

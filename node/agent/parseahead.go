@@ -30,7 +30,7 @@ func (p *earlyParsing) noteFitted(units []*parleyv1.Unit) {
 		p.units = map[int]bool{}
 	}
 	for _, u := range units {
-		if plan.Set(u.GetSet()) == plan.SetTrain {
+		if u.GetSet() == plan.SetTrain {
 			p.units[int(u.GetNumber())] = true
 		}
 	}

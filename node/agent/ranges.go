@@ -30,7 +30,7 @@ type jobRanges struct {
 	transform func(m *plan.Manifest, pass string) (*feature.Transform, error)
 
 	creating sync.Mutex // held while ranges are made
-	era      uint64     // of those that were made last
+	era      int64      // of those that were made last
 
 	transfers *semaphore.Weighted // of new replicas
 	moving    atomic.Int32        // the transfers that a move waits for. The coordinator's timeouts pause meanwhile
@@ -44,7 +44,7 @@ func (w *jobRanges) create(m *parleyv1.Create) {
 		w.creating.Lock() // in the order of eras
 		defer w.creating.Unlock()
 		err := w.makeRanges(m)
-		w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Created{Created: &parleyv1.Created{Job: string(w.id), Era: m.GetEra(), Fault: rpc.Fault(err)}}})
+		w.send(&parleyv1.Created{Era: m.GetEra(), Fault: parleyv1.FaultOf(err)})
 	})
 }
 
@@ -62,7 +62,7 @@ func (w *jobRanges) makeRanges(m *parleyv1.Create) error {
 	}
 	var ranges []*ps.Range
 	if isInMemory(m.GetFrom()) {
-		ranges, err = w.restoreKept(specs, param.Version(m.GetFrom().GetVersion()))
+		ranges, err = w.restoreKept(specs, m.GetFrom().GetVersion())
 		if err != nil {
 			return err
 		}
@@ -89,7 +89,7 @@ func (w *jobRanges) makeRanges(m *parleyv1.Create) error {
 		}
 	}
 	for _, r := range ranges {
-		r.SetTerms(param.Term(m.GetFloor()))
+		r.SetTerms(m.GetFloor())
 	}
 	w.stopping.Lock() // nobody would drop the ranges of a job that has ended meanwhile
 	defer w.stopping.Unlock()
@@ -113,15 +113,15 @@ func specsOf(m *parleyv1.Create) ([]ps.Spec, error) {
 		}
 	}
 	j.Model.L1 = penalty.L1(j.Model.L1)
-	training, err := method.New(method.Settings{Job: j, Layers: layersOf(m), PerEpoch: param.Round(m.GetPerTally()), Penalized: param.Key(m.GetPenalized())})
+	training, err := method.New(method.Settings{Job: j, Layers: layersOf(m), PerEpoch: m.GetPerTally(), Penalized: m.GetPenalized()})
 	if err != nil {
 		return nil, err
 	}
 	var specs []ps.Spec
 	initial := initializerOf(j, m)
 	for _, r := range m.GetRanges() {
-		spec := ps.Spec{ID: param.RangeID(r.GetRange()), Span: param.Span{Lo: param.Key(r.GetLo()), Hi: param.Key(r.GetHi())}, Width: int(r.GetWidth()),
-			Workers: j.Run.Workers, Penalized: param.Key(m.GetPenalized()), Penalty: penalty, PerTally: param.Round(m.GetPerTally()),
+		spec := ps.Spec{ID: r.GetRange(), Span: param.Span{Lo: r.GetLo(), Hi: r.GetHi()}, Width: int(r.GetWidth()),
+			Workers: j.Run.Workers, Penalized: m.GetPenalized(), Penalty: penalty, PerTally: m.GetPerTally(),
 			Dense: r.GetDense(), Wide: m.GetWide(), Initial: initial, Mode: modes[job.ConsistencyOf(j)], Staleness: param.Round(j.Run.Staleness)}
 		spec.Relays = j.Method().Relays
 		if !spec.Dense {
@@ -143,19 +143,18 @@ func specsOf(m *parleyv1.Create) ([]ps.Spec, error) {
 var modes = map[string]ps.ConsistencyMode{"bsp": ps.BSP, "ssp": ps.SSP, "asp": ps.ASP}
 
 func (w *jobRanges) fence(m *parleyv1.FenceOrder) {
-	answer := &parleyv1.Fenced{Job: string(w.id)}
+	answer := new(parleyv1.Fenced)
 	var workers []param.Worker
 	var terms []param.Term
 	for _, f := range m.GetFences() {
-		workers, terms = append(workers, param.Worker(f.GetWorker())), append(terms, param.Term(f.GetTerm()))
+		workers, terms = append(workers, f.GetWorker()), append(terms, f.GetTerm())
 	}
-	ids := rpc.Numbers[param.RangeID](m.GetRanges())
-	w.agent.config.Ranges.Fence(w.id, ids, workers, terms, func(next []param.Round, err error) {
-		answer.Fault = rpc.Fault(err)
+	w.agent.config.Ranges.Fence(w.id, m.GetRanges(), workers, terms, func(next []param.Round, err error) {
+		answer.Fault = parleyv1.FaultOf(err)
 		for i, n := range next {
-			answer.Fences = append(answer.Fences, &parleyv1.Fence{Worker: uint32(workers[i]), Term: uint64(terms[i]), Next: uint64(n)})
+			answer.Fences = append(answer.Fences, &parleyv1.Fence{Worker: workers[i], Term: terms[i], Next: n})
 		}
-		w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Fenced{Fenced: answer}})
+		w.send(answer)
 	})
 }
 

@@ -3,7 +3,6 @@ package agent
 import (
 	"context"
 
-	"parley/internal/net/rpc"
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps/psclient"
@@ -30,7 +29,7 @@ func (c *replicaClients) reset(ranges int) {
 
 // replicate begins or ends the replica of a range.
 func (w *jobRanges) replicate(m *parleyv1.CopyOrder) {
-	id := param.RangeID(m.GetRange())
+	id := m.GetRange()
 	if m.GetForget() {
 		w.agent.config.Ranges.DropReplicas(w.id, id, param.ReplicaView(m.GetView()))
 		return
@@ -42,8 +41,7 @@ func (w *jobRanges) replicate(m *parleyv1.CopyOrder) {
 	}
 	tell := func(err error) {
 		if ctx.Err() == nil {
-			w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Copied{Copied: &parleyv1.Copied{Job: string(w.id),
-				Range: m.GetRange(), View: m.GetView(), Fault: rpc.Fault(err)}}})
+			w.send(&parleyv1.Copied{Range: id, View: m.GetView(), Fault: parleyv1.FaultOf(err)})
 		}
 	}
 	w.group.Go(func() {
@@ -96,7 +94,7 @@ func (w *jobRanges) startReplication(ctx context.Context, m *parleyv1.CopyOrder,
 		}
 		defer w.transfers.Release(1)
 	}
-	id, held := param.RangeID(m.GetRange()), w.agent.config.Ranges
+	id, held := m.GetRange(), w.agent.config.Ranges
 	y, frozen, err := held.BeginReplica(ctx, w.id, id, psserver.ReplicaOptions{Whole: m.GetWhole()})
 	if err != nil {
 		return err
@@ -131,7 +129,6 @@ func (w *jobRanges) replicaClient(pass string) *psclient.Client {
 
 // promote turns this node's replicas into the primaries of lost ranges.
 func (w *jobRanges) promote(m *parleyv1.Promote) {
-	replicas := rpc.Numbers[param.RangeID](m.GetCopies())
-	err := w.agent.config.Ranges.Promote(w.id, replicas, rpc.Numbers[param.Term](m.GetTerms()))
-	w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Promoted{Promoted: &parleyv1.Promoted{Job: string(w.id), Fault: rpc.Fault(err)}}})
+	err := w.agent.config.Ranges.Promote(w.id, m.GetCopies(), m.GetTerms())
+	w.send(&parleyv1.Promoted{Fault: parleyv1.FaultOf(err)})
 }

@@ -87,7 +87,7 @@ func (w *jobRanges) restore(store checkpoint.Store, m *parleyv1.Create, specs []
 			ranges[i], err = w.restoreRange(ctx, from.GetDir(), parts[spec.ID], spec, func(dir string, part checkpoint.Part) (*ps.Snapshot, error) {
 				s, err := readSnapshot(ctx, store, dir, part)
 				if err == nil {
-					migrateSnapshot(s, j, spec, param.Version(from.GetVersion()))
+					migrateSnapshot(s, j, spec, from.GetVersion())
 				}
 				return s, err
 			})

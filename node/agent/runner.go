@@ -108,7 +108,7 @@ func (w *jobRunner) trainer() *trainer.Host {
 func (w *jobRunner) holding() *parleyv1.Holding {
 	h := &parleyv1.Holding{Job: string(w.id), Prepared: w.trainer() != nil}
 	for _, x := range w.status() {
-		h.Workers = append(h.Workers, &parleyv1.WorkerStatus{Worker: uint32(x.Worker), Term: uint64(x.Term), Round: uint64(x.Round)})
+		h.Workers = append(h.Workers, &parleyv1.WorkerStatus{Worker: x.Worker, Term: x.Term, Round: x.Round})
 	}
 	return h
 }
@@ -138,7 +138,7 @@ func (w *jobRunner) prepare(m *parleyv1.Prepare) {
 	w.mu.Unlock()
 	w.group.Go(func() {
 		err := w.setUp(m)
-		w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Prepared{Prepared: &parleyv1.Prepared{Job: string(w.id), Fault: rpc.Fault(err)}}})
+		w.send(&parleyv1.Prepared{Fault: parleyv1.FaultOf(err)})
 	})
 }
 
@@ -222,7 +222,7 @@ func (w *jobRunner) route(m *parleyv1.Route) {
 	if w.host == nil {
 		return
 	}
-	w.host.Revoke(param.Term(m.GetFloor()))
+	w.host.Revoke(m.GetFloor())
 	w.servers.Route(m.GetRanges())
 }
 
@@ -230,7 +230,7 @@ func (w *jobRunner) assign(m *parleyv1.Assign) {
 	w.data.early.stop.Store(true)
 	h := w.trainer()
 	for _, x := range m.GetWorkers() {
-		a := trainer.Outcome{Worker: param.Worker(x.GetWorker()), Term: param.Term(x.GetTerm()), Round: param.Round(x.GetRound())}
+		a := trainer.Outcome{Worker: x.GetWorker(), Term: x.GetTerm(), Round: x.GetRound()}
 		if h == nil {
 			a.Err = w.unprepared()
 			w.report(a)
@@ -239,7 +239,7 @@ func (w *jobRunner) assign(m *parleyv1.Assign) {
 		w.mu.Lock()
 		w.held[a.Worker] = a.Term
 		w.mu.Unlock()
-		h.Assign(w.ctx, a.Worker, a.Term, a.Round, param.Round(x.GetUntil()))
+		h.Assign(w.ctx, a.Worker, a.Term, a.Round, x.GetUntil())
 	}
 }
 
@@ -258,13 +258,13 @@ func (w *jobRunner) release(m *parleyv1.Release) {
 				h.AskToFinish()
 				continue
 			}
-			h.Release(param.Worker(x.GetWorker()), param.Term(x.GetTerm()), param.Round(x.GetUntil()))
+			h.Release(x.GetWorker(), x.GetTerm(), x.GetUntil())
 		}
 	}
 }
 
 func (w *jobRunner) evaluate(m *parleyv1.Evaluate) {
-	units := buffer.Map(m.GetUnits(), rpc.FromUnit)
+	units := buffer.Map(m.GetUnits(), (*parleyv1.Unit).Value)
 	h := w.trainer()
 	w.group.Go(func() {
 		err := w.unprepared()
@@ -293,16 +293,21 @@ func (w *jobRunner) report(o trainer.Outcome) {
 	if param.KindOf(o.Err) == param.Stale {
 		w.refused(o.Worker, o.Term, o.Err.Error())
 	}
-	w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_WorkerEnd{WorkerEnd: &parleyv1.WorkerEnd{
-		Job: string(w.id), Worker: uint32(o.Worker), Term: uint64(o.Term), Round: uint64(o.Round),
-		Released: o.Released, Spent: rpc.Spent(o.Spent), Fault: rpc.Fault(o.Err)}}})
+	w.send(&parleyv1.WorkerEnd{
+		Worker:   o.Worker,
+		Term:     o.Term,
+		Round:    o.Round,
+		Released: o.Released,
+		Spent:    parleyv1.SpentOf(o.Spent),
+		Fault:    parleyv1.FaultOf(o.Err),
+	})
 }
 
 // refused logs that a worker was rejected, and queues a report for the next heartbeat. It is not sent directly, because
 // the current session may already be over.
 func (w *jobRunner) refused(id param.Worker, term param.Term, message string) {
 	w.agent.config.Logger.Warn("a worker of this node was rejected: its term is stale", "job", w.id, "worker", id, "term", term, "error", message)
-	w.agent.queueRejection(&parleyv1.Refused{Job: string(w.id), Worker: uint32(id), Term: uint64(term), Message: message})
+	w.agent.queueRejection(&parleyv1.Refused{Job: string(w.id), Worker: id, Term: term, Message: message})
 }
 
 // disown notes that all workers here have lost their terms for a reason.
@@ -317,9 +322,9 @@ func (w *jobRunner) disown(reason string) {
 }
 
 func (w *jobRunner) reportUnit(o trainer.Outcome) {
-	m := &parleyv1.Evaluated{Job: string(w.id), Unit: rpc.Unit(*o.Unit), Fault: rpc.Fault(o.Err)}
+	m := &parleyv1.Evaluated{Unit: parleyv1.UnitOf(*o.Unit), Fault: parleyv1.FaultOf(o.Err)}
 	if o.Err == nil {
 		m.Summary = rpc.Summary(o.Summary)
 	}
-	w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Evaluated{Evaluated: m}})
+	w.send(m)
 }

@@ -25,7 +25,7 @@ import (
 // save gathers the ranges of a job from all servers and writes the model into
 // this node's data directory, where Fetch finds it.
 func (w *jobRunner) save(m *parleyv1.Save) {
-	if len(m.GetCompare()) > 0 {
+	if m.GetCompare() {
 		w.compare(m)
 		return
 	}
@@ -45,7 +45,7 @@ func (w *jobRunner) save(m *parleyv1.Save) {
 		defer cancel()
 		w.writing.Lock()
 		defer w.writing.Unlock()
-		saved, dir := &parleyv1.Saved{Job: string(w.id)}, filepath.Join(modelDir(w.agent.config.DataDir), string(w.id))
+		saved, dir := &parleyv1.Saved{}, filepath.Join(modelDir(w.agent.config.DataDir), string(w.id))
 		w.agent.models.moved.Delete(string(w.id)) // an earlier save may have been of other parameters
 		var model *artifact.Model
 		var g *parameterWriter
@@ -91,8 +91,8 @@ func (w *jobRunner) save(m *parleyv1.Save) {
 		if err == nil {
 			err = g.summarize(saved, model)
 		}
-		saved.Fault = rpc.Fault(err)
-		w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Saved{Saved: saved}})
+		saved.Fault = parleyv1.FaultOf(err)
+		w.send(saved)
 	})
 }
 

@@ -10,7 +10,7 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// earlySave is a save that has begun before the model's evaluation has ended (coordinator.SaveModelOrder.Ahead).
+// earlySave is a save that has begun before the model's evaluation has ended (parleyv1.Save.Ahead).
 type earlySave struct {
 	first, final *parleyv1.Save
 	completed    chan struct{} // closed once final is set

@@ -19,10 +19,9 @@ func (w *jobData) scan(m *parleyv1.Scan) {
 	w.group.Go(func() {
 		response, err := w.scanned(m)
 		if err != nil {
-			response = &parleyv1.Scanned{Fault: rpc.Fault(err)}
+			response = &parleyv1.Scanned{Fault: parleyv1.FaultOf(err)}
 		}
-		response.Job = string(w.id)
-		w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Scanned{Scanned: response}})
+		w.send(response)
 	})
 }
 

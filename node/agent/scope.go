@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"google.golang.org/protobuf/proto"
+
 	"parley/internal/param"
 	"parley/internal/process/panics"
 	parleyv1 "parley/proto/parley/v1"
@@ -49,11 +51,11 @@ func (w *jobScope) enter() bool {
 	return true
 }
 
-// send answers the coordinator, unless the work has been stopped: the job may have come back to this node
-// since, and the answer would be taken for that of the new work.
-func (w *jobScope) send(m *parleyv1.AgentMessage) {
+// send sends the body of a message about this job to the coordinator, unless the job's work here has ended.
+func (w *jobScope) send(body proto.Message) {
 	if w.ctx.Err() == nil {
-		w.agent.send(m)
+		parleyv1.SetJob(body, w.id)
+		w.agent.send(parleyv1.ToCoordinator(body))
 	}
 }
 

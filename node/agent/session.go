@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/net/rpc"
@@ -15,6 +16,7 @@ import (
 	"parley/internal/process/clock"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
+	"parley/trainer"
 )
 
 // session is one registration with a coordinator.
@@ -65,7 +67,7 @@ func (s *session) close(cancel context.CancelCauseFunc) {
 
 func (s *session) sendOne(m *parleyv1.AgentMessage) error {
 	sendPiece := func(p *parleyv1.Piece) error {
-		return s.stream.Send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Piece{Piece: p}})
+		return s.stream.Send(parleyv1.ToCoordinator(p))
 	}
 	for _, p := range rpc.Detach(m) {
 		select {
@@ -95,7 +97,7 @@ func (s *session) heartbeats(ctx context.Context, address string) error {
 		case <-s.poll:
 			asked = true
 		case <-s.agent.draining:
-			s.out.Put(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Drain{Drain: &parleyv1.Drain{}}})
+			s.out.Put(parleyv1.ToCoordinator(&parleyv1.Drain{}))
 		}
 		now := time.Now()
 		if err := s.checkLease(now, now.Sub(last), address); err != nil {
@@ -108,7 +110,7 @@ func (s *session) heartbeats(ctx context.Context, address string) error {
 		}
 		told = now
 		s.sendRejections(sequence)
-		s.out.Put(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Heartbeat{Heartbeat: s.heartbeat(sequence, idle)}})
+		s.out.Put(parleyv1.ToCoordinator(s.heartbeat(sequence, idle)))
 		sequence++
 	}
 }
@@ -125,7 +127,7 @@ func (s *session) sendRejections(sequence uint64) {
 			s.mu.Lock()
 			s.unacked = append(s.unacked, unackedRejection{r, sequence})
 			s.mu.Unlock()
-			s.out.Put(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Refused{Refused: r}})
+			s.out.Put(parleyv1.ToCoordinator(r))
 		default:
 			return
 		}
@@ -154,7 +156,7 @@ const maxReportedMissing = 32
 
 func (s *session) heartbeat(sequence uint64, idle bool) *parleyv1.Heartbeat {
 	config := &s.agent.config
-	h := &parleyv1.Heartbeat{Sequence: sequence, Idle: idle, Ranges: s.rangeStatus(),
+	h := &parleyv1.Heartbeat{Sequence: sequence, Idle: idle, Jobs: s.progress(),
 		Counters: config.Counters(), Resources: config.Resources(), Store: config.Store(), Heard: s.heard()}
 	s.traffic.note(time.Now(), h.Counters)
 	h.Unreached = config.Monitor.Failures()
@@ -171,37 +173,78 @@ func (s *session) heartbeat(sequence uint64, idle bool) *parleyv1.Heartbeat {
 	if s.agent.diskFull.Load() {
 		h.Store = "the data directory " + config.DataDir + " has no space for the model: free some space"
 	}
-	h.Computing = buffer.Strings(config.Ranges.Computing())
-	h.Failed, h.Saved = map[string]*parleyv1.Fault{}, map[string]float64{}
-	for _, w := range s.agent.runners() {
-		if err := w.failure.Load(); err != nil {
-			h.Failed[string(w.id)] = rpc.Fault(*err)
-		}
-		if p := w.saved.Load(); p != nil {
-			h.Saved[string(w.id)] = p.share()
-		}
-		host := w.trainer()
-		if host != nil && host.Computing() || w.ranges.moving.Load() > 0 {
-			h.Computing = append(h.Computing, string(w.id))
-		}
-		workers := w.status()
-		w.noteRounds(workers)
-		for _, x := range workers {
-			h.Workers = append(h.Workers, &parleyv1.WorkerStatus{Job: string(w.id), Worker: uint32(x.Worker), Term: uint64(x.Term),
-				Round: uint64(x.Round), Waiting: x.Waiting, Ticks: x.Ticks, Spent: rpc.Spent(x.Spent),
-				Busy: int64(x.Busy), Loaded: x.Loaded, RoundEnd: uint64(x.RoundEnd), NextRoundEnd: uint64(x.NextRoundEnd)})
-		}
-	}
 	return h
 }
 
-// rangeStatus describes the ranges of all jobs, with the tallies that this session has not sent yet.
-func (s *session) rangeStatus() (all []*parleyv1.RangeStatus) {
+// progressByJob is parleyv1.Heartbeat.Jobs.
+type progressByJob map[string]*parleyv1.JobProgress
+
+// of returns the entry of a job, which it adds if necessary.
+func (all progressByJob) of(id param.JobID) *parleyv1.JobProgress {
+	if all[string(id)] == nil {
+		all[string(id)] = new(parleyv1.JobProgress)
+	}
+	return all[string(id)]
+}
+
+// progress describes the node's work on each job. If it has given a job up, the error replaces all other progress.
+func (s *session) progress() progressByJob {
+	all := progressByJob{}
+	s.addRanges(all)
+	for _, id := range s.agent.config.Ranges.Computing() {
+		all.of(id).Computing = true
+	}
+	for _, w := range s.agent.runners() {
+		if p := w.saved.Load(); p != nil {
+			all.of(w.id).Saved = p.share()
+		}
+		host := w.trainer()
+		if host != nil && host.Computing() || w.ranges.moving.Load() > 0 {
+			all.of(w.id).Computing = true
+		}
+		workers := w.status()
+		w.noteRounds(workers)
+		if len(workers) > 0 {
+			all.of(w.id).Workers = buffer.Map(workers, encodeWorker)
+		}
+		if err := w.failure.Load(); err != nil {
+			all[string(w.id)] = &parleyv1.JobProgress{Fault: parleyv1.FaultOf(*err)}
+		}
+	}
+	return all
+}
+
+func encodeWorker(x trainer.WorkerStatus) *parleyv1.WorkerStatus {
+	return &parleyv1.WorkerStatus{
+		Worker:       x.Worker,
+		Term:         x.Term,
+		Round:        x.Round,
+		Waiting:      x.Waiting,
+		Ticks:        x.Ticks,
+		Spent:        parleyv1.SpentOf(x.Spent),
+		Busy:         x.Busy,
+		Loaded:       x.Loaded,
+		RoundEnd:     x.RoundEnd,
+		NextRoundEnd: x.NextRoundEnd,
+	}
+}
+
+// addRanges describes the ranges of all jobs, with the tallies that this session has not sent yet.
+func (s *session) addRanges(all progressByJob) {
 	told := map[jobEra]int{} // of the jobs that are still here
 	for _, x := range s.agent.config.Ranges.Status() {
-		r := &parleyv1.RangeStatus{Job: string(x.Job), Range: uint32(x.Range), Era: uint64(x.Era), Version: uint64(x.Version), Rows: x.Total.Rows, Loss: x.Total.Loss,
-			Pushed: x.Pushed, Pulled: x.Pulled, L2: x.L2, Waited: int64(x.Waited)}
-		r.Missing = rpc.Numbers[uint32](x.Missing[:min(len(x.Missing), maxReportedMissing)])
+		r := &parleyv1.RangeStatus{
+			Range:   x.Range,
+			Era:     int64(x.Era),
+			Version: x.Version,
+			Missing: x.Missing[:min(len(x.Missing), maxReportedMissing)],
+			Rows:    x.Total.Rows,
+			Loss:    x.Total.Loss,
+			Pushed:  x.Pushed,
+			Pulled:  x.Pulled,
+			L2:      x.L2,
+			Waited:  x.Waited,
+		}
 		if x.Range == 0 { // all ranges have the same epoch totals, so only the first sends them
 			first := min(s.told[jobEra{x.Job, x.Era}], len(x.Tallies))
 			r.FirstTally = uint32(first)
@@ -210,10 +253,10 @@ func (s *session) rangeStatus() (all []*parleyv1.RangeStatus) {
 			}
 			told[jobEra{x.Job, x.Era}] = len(x.Tallies)
 		}
-		all = append(all, r)
+		progress := all.of(x.Job)
+		progress.Ranges = append(progress.Ranges, r)
 	}
 	s.told = told
-	return all
 }
 
 func encodeStep(steps []ps.Step, epoch int) *parleyv1.Step {
@@ -222,7 +265,7 @@ func encodeStep(steps []ps.Step, epoch int) *parleyv1.Step {
 	}
 	s := steps[epoch]
 	return &parleyv1.Step{Accepted: s.Accepted, Fold: uint32(s.Fold), Weight: s.Weight, Excess: s.Excess, Done: s.Done,
-		Validation: s.Validation, Cut: uint64(s.Outcome.Cut), NotConverged: s.Outcome.NotConverged}
+		Validation: s.Validation, Cut: s.Outcome.Cut, NotConverged: s.Outcome.NotConverged}
 }
 
 // receive handles the coordinator's orders until the session ends.
@@ -237,96 +280,96 @@ func (s *session) receive(ctx context.Context, address string) error {
 		if err != nil {
 			return sessionEndError(ctx, address, err)
 		}
-		s.handle(m)
+		s.handle(m.Content())
 	}
 }
 
-func (s *session) handle(m *parleyv1.CoordinatorMessage) {
-	switch b := m.GetBody().(type) {
-	case *parleyv1.CoordinatorMessage_Welcome:
-		s.agent.config.Logger.Info("registered", "coordinator", b.Welcome.GetNode())
+func (s *session) handle(body proto.Message) {
+	switch m := body.(type) {
+	case *parleyv1.Welcome:
+		s.agent.config.Logger.Info("registered", "coordinator", m.GetNode())
 		s.mu.Lock()
-		s.coordinator = b.Welcome.GetNode()
+		s.coordinator = m.GetNode()
 		s.mu.Unlock()
 		s.agent.config.Predecessor = nil // it has been reported; only the goroutine of Run uses it
 		s.agent.absent.Store(nil)
 		s.agent.inSession.Store(true)
 		s.agent.register.Do(func() { close(s.agent.registered) })
-	case *parleyv1.CoordinatorMessage_Ack:
-		s.acknowledge(b.Ack.GetSequence())
-		if b.Ack.GetAttachment() {
+	case *parleyv1.HeartbeatAck:
+		s.acknowledge(m.GetSequence())
+		if m.GetAttachment() {
 			<-s.window
 			return
 		}
 		s.mu.Lock()
-		s.silent = b.Ack.GetSilent()
+		s.silent = m.GetSilent()
 		s.mu.Unlock()
-		s.loaded.Store(b.Ack.GetUnderLoad())
-		s.agent.drainDelayed.Store(b.Ack.GetDrainDelayed())
-		s.agent.config.Monitor.Forget(b.Ack.GetVacant())
-	case *parleyv1.CoordinatorMessage_Absent:
-		s.agent.noteAbsent(b.Absent)
-	case *parleyv1.CoordinatorMessage_Poll:
+		s.loaded.Store(m.GetUnderLoad())
+		s.agent.drainDelayed.Store(m.GetDrainDelayed())
+		s.agent.config.Monitor.Forget(m.GetVacant())
+	case *parleyv1.Absent:
+		s.agent.noteAbsent(m)
+	case *parleyv1.Poll:
 		s.beatNow()
-	case *parleyv1.CoordinatorMessage_End:
-		s.agent.drop(param.JobID(b.End.GetJob()), b.End.GetReason(), b.End)
-	case *parleyv1.CoordinatorMessage_Forget:
+	case *parleyv1.End:
+		s.agent.drop(param.JobID(m.GetJob()), m.GetReason(), m)
+	case *parleyv1.Forget:
 		s.agent.group.Go(func() {
-			s.agent.Forget(b.Forget.GetJob())
-			s.agent.forgetCheckpoints(b.Forget.GetCheckpoints())
+			s.agent.Forget(m.GetJob())
+			s.agent.forgetCheckpoints(m.GetCheckpoints())
 		})
-	case *parleyv1.CoordinatorMessage_Deliver:
-		s.deliver(b.Deliver)
-	case *parleyv1.CoordinatorMessage_Drained:
+	case *parleyv1.Deliver:
+		s.deliver(m)
+	case *parleyv1.Drained:
 		s.agent.drained.Do(func() { close(s.agent.released) })
 	default:
-		s.order(m)
+		s.order(body)
 	}
 }
 
 // order hands an order to the work on its job, which is made with the first.
-func (s *session) order(m *parleyv1.CoordinatorMessage) {
-	switch b := m.GetBody().(type) {
-	case *parleyv1.CoordinatorMessage_Scan:
-		s.enqueue(b.Scan, func(w *jobRunner) { w.data.scan(b.Scan) })
-	case *parleyv1.CoordinatorMessage_Fit:
-		s.enqueue(b.Fit, func(w *jobRunner) { w.data.fit(b.Fit) })
-	case *parleyv1.CoordinatorMessage_Prepare:
-		s.enqueue(b.Prepare, func(w *jobRunner) { w.prepare(b.Prepare) })
-	case *parleyv1.CoordinatorMessage_Create:
-		s.enqueue(b.Create, func(w *jobRunner) { w.ranges.create(b.Create) })
-	case *parleyv1.CoordinatorMessage_Probe:
-		s.enqueue(b.Probe, func(w *jobRunner) { w.storage.probe(b.Probe) })
-	case *parleyv1.CoordinatorMessage_Recall:
-		s.enqueue(b.Recall, func(w *jobRunner) { w.storage.recall(b.Recall) })
-	case *parleyv1.CoordinatorMessage_Route:
-		s.enqueue(b.Route, func(w *jobRunner) { w.route(b.Route) })
-	case *parleyv1.CoordinatorMessage_Yield:
-		s.enqueue(b.Yield, func(w *jobRunner) { w.ranges.yield(b.Yield) })
-	case *parleyv1.CoordinatorMessage_Copy:
-		s.enqueue(b.Copy, func(w *jobRunner) { w.ranges.replicate(b.Copy) })
-	case *parleyv1.CoordinatorMessage_Promote:
-		s.enqueue(b.Promote, func(w *jobRunner) { w.ranges.promote(b.Promote) })
-	case *parleyv1.CoordinatorMessage_Snapshot:
-		if isInMemory(b.Snapshot.GetName()) {
-			s.enqueue(b.Snapshot, func(w *jobRunner) { w.ranges.keep(b.Snapshot) })
+func (s *session) order(body proto.Message) {
+	switch m := body.(type) {
+	case *parleyv1.Scan:
+		s.enqueue(m, func(w *jobRunner) { w.data.scan(m) })
+	case *parleyv1.Fit:
+		s.enqueue(m, func(w *jobRunner) { w.data.fit(m) })
+	case *parleyv1.Prepare:
+		s.enqueue(m, func(w *jobRunner) { w.prepare(m) })
+	case *parleyv1.Create:
+		s.enqueue(m, func(w *jobRunner) { w.ranges.create(m) })
+	case *parleyv1.Probe:
+		s.enqueue(m, func(w *jobRunner) { w.storage.probe(m) })
+	case *parleyv1.Recall:
+		s.enqueue(m, func(w *jobRunner) { w.storage.recall(m) })
+	case *parleyv1.Route:
+		s.enqueue(m, func(w *jobRunner) { w.route(m) })
+	case *parleyv1.Yield:
+		s.enqueue(m, func(w *jobRunner) { w.ranges.yield(m) })
+	case *parleyv1.CopyOrder:
+		s.enqueue(m, func(w *jobRunner) { w.ranges.replicate(m) })
+	case *parleyv1.Promote:
+		s.enqueue(m, func(w *jobRunner) { w.ranges.promote(m) })
+	case *parleyv1.Snapshot:
+		if isInMemory(m.GetName()) {
+			s.enqueue(m, func(w *jobRunner) { w.ranges.keep(m) })
 		} else {
-			s.enqueue(b.Snapshot, func(w *jobRunner) { w.storage.snapshot(b.Snapshot) })
+			s.enqueue(m, func(w *jobRunner) { w.storage.snapshot(m) })
 		}
-	case *parleyv1.CoordinatorMessage_Commit:
-		s.enqueue(b.Commit, func(w *jobRunner) { w.storage.commit(b.Commit) })
-	case *parleyv1.CoordinatorMessage_Fence:
-		s.enqueue(b.Fence, func(w *jobRunner) { w.ranges.fence(b.Fence) })
-	case *parleyv1.CoordinatorMessage_Assign:
-		s.enqueue(b.Assign, func(w *jobRunner) { w.assign(b.Assign) })
-	case *parleyv1.CoordinatorMessage_Release:
-		s.enqueue(b.Release, func(w *jobRunner) { w.release(b.Release) })
-	case *parleyv1.CoordinatorMessage_Evaluate:
-		s.enqueue(b.Evaluate, func(w *jobRunner) { w.evaluate(b.Evaluate) })
-	case *parleyv1.CoordinatorMessage_Stream:
-		s.enqueue(b.Stream, func(w *jobRunner) { w.streamOrder(b.Stream) })
-	case *parleyv1.CoordinatorMessage_Save:
-		s.enqueue(b.Save, func(w *jobRunner) { w.save(b.Save) })
+	case *parleyv1.Commit:
+		s.enqueue(m, func(w *jobRunner) { w.storage.commit(m) })
+	case *parleyv1.FenceOrder:
+		s.enqueue(m, func(w *jobRunner) { w.ranges.fence(m) })
+	case *parleyv1.Assign:
+		s.enqueue(m, func(w *jobRunner) { w.assign(m) })
+	case *parleyv1.Release:
+		s.enqueue(m, func(w *jobRunner) { w.release(m) })
+	case *parleyv1.Evaluate:
+		s.enqueue(m, func(w *jobRunner) { w.evaluate(m) })
+	case *parleyv1.StreamOrder:
+		s.enqueue(m, func(w *jobRunner) { w.streamOrder(m) })
+	case *parleyv1.Save:
+		s.enqueue(m, func(w *jobRunner) { w.save(m) })
 	}
 }
 

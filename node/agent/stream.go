@@ -136,7 +136,7 @@ func (w *jobRunner) streamReport(r streamjob.Report, err error) {
 		r.Scored, err = streamjob.Scored{}, param.Errorf(param.Diverged, "the loss on new rows is not finite: the model has diverged: lower optimizer.rate, or check the rows for extreme values")
 		text, _ = json.Marshal(r)
 	}
-	w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Stream{Stream: &parleyv1.StreamReport{Job: string(w.id), Report: text, Fault: rpc.Fault(err)}}})
+	w.send(&parleyv1.StreamReport{Report: text, Fault: parleyv1.FaultOf(err)})
 }
 
 // fitHead fits the features and the scales of a job to the head of its stream.

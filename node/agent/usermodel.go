@@ -194,8 +194,8 @@ func (u *userModel) differs(cause string) {
 }
 
 func (u *userModel) remark(message, warning string) {
-	remark := &parleyv1.Remark{Job: string(u.id), Message: strings.ToValidUTF8(message, "\uFFFD"), Warning: warning}
-	u.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Remark{Remark: remark}})
+	remark := &parleyv1.Remark{Message: strings.ToValidUTF8(message, "\uFFFD"), Warning: warning}
+	u.send(remark)
 }
 
 // bytes returns the memory of the job's processes. It does not block.

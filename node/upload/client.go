@@ -134,7 +134,7 @@ func place(trainers []*parleyv1.NodeReport) ([]*parleyv1.NodeReport, error) {
 		case n.Fault == nil:
 			others = append(others, n)
 		default:
-			refusal = noRoom("trainer "+n.Node, rpc.FromFault(n.Fault))
+			refusal = noRoom("trainer "+n.Node, n.Fault.Err())
 		}
 	}
 	holders = append(holders, others...)

@@ -116,7 +116,7 @@ func (s *Service) report(ctx context.Context, r *parleyv1.SurveyRequest) *parley
 func (s *Service) reportInput(n *parleyv1.NodeReport, p *parleyv1.InputProbe) {
 	for _, file := range p.GetFiles() {
 		if s.Permit.IsForbidden(string(file)) {
-			n.Fault = rpc.Fault(param.Errorf(param.Denied, "%v", s.Permit.Read(string(file))))
+			n.Fault = parleyv1.FaultOf(param.Errorf(param.Denied, "%v", s.Permit.Read(string(file))))
 			return
 		}
 	}
@@ -125,7 +125,7 @@ func (s *Service) reportInput(n *parleyv1.NodeReport, p *parleyv1.InputProbe) {
 		policy = policy.ForModels()
 	}
 	if policy.Read(p.GetPath()) != nil {
-		n.Fault = rpc.Fault(s.Permit.Read(p.GetPath())) // this policy's message lists only --data-roots
+		n.Fault = parleyv1.FaultOf(s.Permit.Read(p.GetPath())) // this policy's message lists only --data-roots
 		return
 	}
 	own, err := fingerprint(p.GetFiles(), policy)
@@ -160,7 +160,7 @@ func (s *Service) reportUpload(ctx context.Context, n *parleyv1.NodeReport, p *p
 	if err == nil && !info.IsDir() {
 		n.Has, n.Size = true, info.Size()
 	} else if p.GetSize() > 0 {
-		n.Fault = rpc.Fault(s.Store.findRoom(ctx, p.GetSize(), func([]string) {}))
+		n.Fault = parleyv1.FaultOf(s.Store.findRoom(ctx, p.GetSize(), func([]string) {}))
 	}
 }
 

@@ -18,7 +18,6 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
-	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/storage/claim"
 	parleyv1 "parley/proto/parley/v1"
@@ -202,7 +201,7 @@ func (s *Session) provide(ctx context.Context, in input) (job.Upload, error) {
 	}
 	for _, n := range nodes {
 		// Refuse here, or the job's error messages could quote a forbidden file.
-		if err := rpc.FromFault(n.Fault); param.KindOf(err) == param.Denied {
+		if err := n.Fault.Err(); param.KindOf(err) == param.Denied {
 			return u, fmt.Errorf("node %s: %w", n.Node, err)
 		}
 	}
@@ -237,7 +236,7 @@ func (s *Session) explain(err error, in input, without []*parleyv1.NodeReport) e
 		return fmt.Errorf("cannot upload %s: %w", path, err)
 	case without[0].Fault != nil:
 		return param.Errorf(param.Invalid, "node %s: %s: %v. It cannot be uploaded either, because %v",
-			without[0].Node, strings.TrimSuffix(in.key, ".path"), rpc.FromFault(without[0].Fault), err)
+			without[0].Node, strings.TrimSuffix(in.key, ".path"), without[0].Fault.Err(), err)
 	}
 	return param.Errorf(param.Invalid, "the cluster does not see %s. It cannot be uploaded, because %v", path, err)
 }

@@ -242,11 +242,12 @@ type fleetNode struct {
 
 // fleetWork is what a node does for a job.
 type fleetWork struct {
-	era, perTally uint64
-	ranges        map[uint32]bool
-	workers       map[uint32]uint64 // terms
-	prepared      bool
-	told          uint64 // epochs of range 0 that were told in the session
+	era      int64
+	perTally uint64
+	ranges   map[param.RangeID]bool
+	workers  map[param.Worker]param.Term // terms
+	prepared bool
+	told     uint64 // epochs of range 0 that were told in the session
 }
 
 // session registers, and does what the coordinator says until the session ends.
@@ -303,7 +304,7 @@ func (n *fleetNode) begins(out *rpc.Queue[*parleyv1.AgentMessage]) *parleyv1.Hel
 		w.told = 0
 		x := &parleyv1.Holding{Job: id, Era: w.era, Prepared: w.prepared, Ranges: slices.Sorted(maps.Keys(w.ranges))}
 		for worker, term := range w.workers {
-			x.Workers = append(x.Workers, &parleyv1.WorkerStatus{Worker: worker, Term: term, Round: n.round(id)})
+			x.Workers = append(x.Workers, &parleyv1.WorkerStatus{Worker: worker, Term: term, Round: param.Round(n.round(id))})
 		}
 		h.Holds = append(h.Holds, x)
 	}
@@ -331,22 +332,28 @@ func (n *fleetNode) beat(ctx context.Context) {
 
 func (n *fleetNode) heartbeat(sequence uint64) *parleyv1.Heartbeat {
 	h := &parleyv1.Heartbeat{Sequence: sequence, Idle: len(n.works) == 0, Memory: 1 << 30, MemoryLimit: 1 << 34}
+	h.Jobs = map[string]*parleyv1.JobProgress{}
 	for id, w := range n.works {
+		progress := new(parleyv1.JobProgress)
 		round := n.round(id)
 		for r := range w.ranges {
-			s := &parleyv1.RangeStatus{Job: id, Range: r, Era: w.era, Version: round, Missing: []uint32{uint32(round) % uint32(n.share.workers)},
-				Rows: n.share.rows(round), Loss: float64(round), Pushed: int64(round) << 20, Pulled: int64(round) << 20}
+			s := &parleyv1.RangeStatus{Range: r, Era: w.era, Version: param.Version(round),
+				Missing: []param.Worker{param.Worker(round) % param.Worker(n.share.workers)},
+				Rows:    n.share.rows(round), Loss: float64(round), Pushed: int64(round) << 20, Pulled: int64(round) << 20}
 			if r == 0 {
 				s.FirstTally = uint32(w.told)
 				for ; w.told < round/w.perTally; w.told++ {
 					s.Tallies = append(s.Tallies, &parleyv1.Tally{Rows: int64(w.told+1) * n.share.epoch(), Loss: float64(w.told+1) * float64(n.share.epoch()) / 2})
 				}
 			}
-			h.Ranges = append(h.Ranges, s)
+			progress.Ranges = append(progress.Ranges, s)
 		}
 		for worker, term := range w.workers {
-			h.Workers = append(h.Workers, &parleyv1.WorkerStatus{Job: id, Worker: worker, Term: term, Round: round, Ticks: round,
+			progress.Workers = append(progress.Workers, &parleyv1.WorkerStatus{Worker: worker, Term: term, Round: param.Round(round), Ticks: round,
 				Spent: &parleyv1.Spent{Rounds: round, Compute: int64(round) * 1e6, Pull: int64(round) * 1e6, Push: int64(round) * 1e6}})
+		}
+		if len(w.ranges)+len(w.workers) > 0 {
+			h.Jobs[id] = progress
 		}
 	}
 	return h
@@ -355,7 +362,7 @@ func (n *fleetNode) heartbeat(sequence uint64) *parleyv1.Heartbeat {
 // work returns what the node does for a job, which begins with the first order.
 func (n *fleetNode) work(id string) *fleetWork {
 	if n.works[id] == nil {
-		n.works[id] = &fleetWork{ranges: map[uint32]bool{}, workers: map[uint32]uint64{}, perTally: fleetRate * fleetEpoch}
+		n.works[id] = &fleetWork{ranges: map[param.RangeID]bool{}, workers: map[param.Worker]param.Term{}, perTally: fleetRate * fleetEpoch}
 	}
 	return n.works[id]
 }
@@ -384,7 +391,7 @@ func (n *fleetNode) obey(m *parleyv1.CoordinatorMessage) {
 		answer.Body = &parleyv1.AgentMessage_Probed{Probed: &parleyv1.Probed{Job: b.Probe.GetJob()}}
 	case *parleyv1.CoordinatorMessage_Create:
 		w := n.work(b.Create.GetJob())
-		w.era, w.perTally = b.Create.GetEra(), b.Create.GetPerTally()
+		w.era, w.perTally = b.Create.GetEra(), uint64(b.Create.GetPerTally())
 		clear(w.ranges)
 		for _, r := range b.Create.GetRanges() {
 			w.ranges[r.GetRange()] = true
@@ -396,7 +403,7 @@ func (n *fleetNode) obey(m *parleyv1.CoordinatorMessage) {
 	case *parleyv1.CoordinatorMessage_Fence:
 		f := &parleyv1.Fenced{Job: b.Fence.GetJob()}
 		for _, x := range b.Fence.GetFences() {
-			f.Fences = append(f.Fences, &parleyv1.Fence{Worker: x.GetWorker(), Term: x.GetTerm(), Next: n.round(f.GetJob())})
+			f.Fences = append(f.Fences, &parleyv1.Fence{Worker: x.GetWorker(), Term: x.GetTerm(), Next: param.Round(n.round(f.GetJob()))})
 		}
 		answer.Body = &parleyv1.AgentMessage_Fenced{Fenced: f}
 	case *parleyv1.CoordinatorMessage_Assign:
@@ -408,7 +415,7 @@ func (n *fleetNode) obey(m *parleyv1.CoordinatorMessage) {
 	case *parleyv1.CoordinatorMessage_Release:
 		for _, x := range b.Release.GetWorkers() {
 			delete(n.work(b.Release.GetJob()).workers, x.GetWorker())
-			n.out.Put(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_WorkerEnd{WorkerEnd: &parleyv1.WorkerEnd{Job: b.Release.GetJob(), Worker: x.GetWorker(), Term: x.GetTerm(), Round: n.round(b.Release.GetJob()), Released: true}}})
+			n.out.Put(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_WorkerEnd{WorkerEnd: &parleyv1.WorkerEnd{Job: b.Release.GetJob(), Worker: x.GetWorker(), Term: x.GetTerm(), Round: param.Round(n.round(b.Release.GetJob())), Released: true}}})
 		}
 		return
 	case *parleyv1.CoordinatorMessage_Snapshot:
@@ -431,9 +438,9 @@ func (n *fleetNode) obey(m *parleyv1.CoordinatorMessage) {
 
 // snapped says that the parts of a checkpoint are written.
 func snapped(m *parleyv1.Snapshot) *parleyv1.AgentMessage {
-	s := &parleyv1.Snapped{Job: m.GetJob(), Name: m.GetName(), Parts: map[uint32][]byte{}}
+	s := &parleyv1.Snapped{Job: m.GetJob(), Name: m.GetName(), Parts: map[param.RangeID][]byte{}}
 	for _, id := range m.GetRanges() {
-		text, err := json.Marshal(checkpoint.Part{Range: param.RangeID(id), File: fmt.Sprintf("range-%d-%08x.part", id, m.GetName().GetVersion()), Bytes: 1 << 20, CRC32C: 1 << 31})
+		text, err := json.Marshal(checkpoint.Part{Range: id, File: fmt.Sprintf("range-%d-%08x.part", id, m.GetName().GetVersion()), Bytes: 1 << 20, CRC32C: 1 << 31})
 		if err != nil {
 			panic(err) // plain values
 		}

@@ -223,11 +223,12 @@ func (o *coordinatorNode) send(n int) {
 		if s := o.sessions[x.To]; s != nil {
 			s.order(x)
 		}
-		if w := o.world; x.Promote != nil && w.doomed {
+		if w := o.world; x.Message.GetPromote() != nil && w.doomed {
 			w.doomed = false
 			w.After(w.UpTo(10*time.Millisecond), func() { w.replaceCoordinator(true) })
 		}
-		if x.Yield != nil && o.world.config.KillCopied { // in the middle of the move, or when it has just ended
+		// The kill comes in the middle of the move, or when it has just ended.
+		if x.Message.GetYield() != nil && o.world.config.KillCopied {
 			o.world.After(o.world.UpTo(300*time.Millisecond), o.world.killReplicated)
 		}
 	}

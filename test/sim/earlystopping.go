@@ -5,16 +5,16 @@ import (
 	"math"
 	"slices"
 
-	"parley/coordinator"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // keep copies the ranges of an order and the server's replicas for early stopping, unless it finds no room.
-func (s *serverNode) keep(c coordinator.Checkpoint, ranges []param.RangeID) {
+func (s *serverNode) keep(c *parleyv1.CheckpointName, ranges []param.RangeID) {
 	clear(s.kept)
 	if s.world.Mishap(s.world.config.Full, "copies of the best epoch that found no room") {
-		s.tell(coordinator.SnapshotResponse{Checkpoint: c, Err: param.Errorf(param.Full, "no memory to spare")})
+		s.tell(&parleyv1.Snapped{Name: c, Fault: parleyv1.FaultOf(param.Errorf(param.Full, "no memory to spare"))})
 		return
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.copies)) {
@@ -28,7 +28,7 @@ func (s *serverNode) keep(c coordinator.Checkpoint, ranges []param.RangeID) {
 		}
 		s.kept[id] = s.ranges[id].Snapshot()
 	}
-	s.tell(coordinator.SnapshotResponse{Checkpoint: c})
+	s.tell(&parleyv1.Snapped{Name: c})
 }
 
 // evaluate returns the result of an evaluation unit. With Config.BestEpoch, its error is the distance of the ranges
@@ -38,7 +38,7 @@ func (w *World) evaluate() *metric.Summary {
 	if w.config.BestEpoch == 0 {
 		return sum
 	}
-	era, epochs := -1, 0
+	era, epochs := int64(-1), 0
 	for _, name := range w.hosts {
 		s := w.servers[name]
 		for _, r := range s.ranges {

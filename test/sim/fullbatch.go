@@ -3,12 +3,12 @@ package sim
 import (
 	"time"
 
-	"parley/coordinator"
 	"parley/internal/linalg"
 	"parley/internal/net/exchange"
 	"parley/internal/param"
 	"parley/internal/process/panics"
 	"parley/method/linear/newton"
+	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
 	"parley/ps/optim"
 	"parley/trainer"
@@ -21,7 +21,7 @@ type fullBatchDriver struct {
 	group    *trainer.FullBatchGroup
 	pulls    map[*exchange.Request]bool // that the round waits for
 	ranges   *trainer.Partitioner
-	released []coordinator.Assignment // each worker leaves when it has reached Until
+	released []*parleyv1.Assignment // each worker leaves when it has reached Until
 	ticks    uint64
 	busy     map[param.Worker]time.Duration // as the workers report it; no simulated time passes for it
 }
@@ -37,7 +37,7 @@ func (w *World) program() optim.FullBatch {
 	return panics.Must(newton.New(newton.Settings{L2: j.Model.L2, Tolerance: j.Run.Tolerance, Solver: j.Run.Solver}))
 }
 
-func (c *fullBatchDriver) assign(list []coordinator.Assignment) {
+func (c *fullBatchDriver) assign(list []*parleyv1.Assignment) {
 	for _, a := range list {
 		c.group.Join(trainer.GroupMember{ID: a.Worker, Term: a.Term, Round: a.Round, Until: a.Until})
 		c.busy[a.Worker] = 0
@@ -45,7 +45,7 @@ func (c *fullBatchDriver) assign(list []coordinator.Assignment) {
 	c.begin()
 }
 
-func (c *fullBatchDriver) release(list []coordinator.Assignment) {
+func (c *fullBatchDriver) release(list []*parleyv1.Assignment) {
 	c.released = append(c.released, list...)
 	if list[0].Until == 0 {
 		c.begin()
@@ -68,7 +68,7 @@ func (c *fullBatchDriver) begin() {
 		}
 	}
 	for _, m := range c.group.RemoveLeavers() {
-		c.end(m, coordinator.WorkerEnded{Released: true})
+		c.end(m, &parleyv1.WorkerEnd{Released: true})
 	}
 	c.pulls = map[*exchange.Request]bool{}
 	requests := c.group.Begin(func(round param.Round, last bool) *trainer.ColumnPartition {
@@ -83,7 +83,7 @@ func (c *fullBatchDriver) begin() {
 	c.node.send(c, requests)
 }
 
-func (c *fullBatchDriver) end(m *trainer.GroupMember, e coordinator.WorkerEnded) {
+func (c *fullBatchDriver) end(m *trainer.GroupMember, e *parleyv1.WorkerEnd) {
 	c.group.Drop(m.ID)
 	e.Worker, e.Term, e.Round = m.ID, m.Term, m.Round
 	c.node.tell(e)
@@ -98,7 +98,7 @@ func (c *fullBatchDriver) receive(r *exchange.Request, a ps.PullResponse) {
 	case a.Err != nil:
 		failed, again := c.group.Rejected(r)
 		if failed != nil {
-			c.end(failed, coordinator.WorkerEnded{Err: a.Err})
+			c.end(failed, &parleyv1.WorkerEnd{Fault: parleyv1.FaultOf(a.Err)})
 		} else if again {
 			c.node.world.Faults.Apart++
 		}
@@ -137,7 +137,7 @@ func (c *fullBatchDriver) compute() {
 	}
 	for _, m := range members {
 		if over {
-			c.end(m, coordinator.WorkerEnded{})
+			c.end(m, &parleyv1.WorkerEnd{})
 			continue
 		}
 		if c.node.world.config.Uneven != 0 {
@@ -191,10 +191,10 @@ func (c *fullBatchDriver) contribution(m *trainer.GroupMember, task param.FullBa
 	return contribution
 }
 
-func (c *fullBatchDriver) status() (out []coordinator.WorkerStatus) {
+func (c *fullBatchDriver) status() (out []*parleyv1.WorkerStatus) {
 	for w := range c.node.world.config.Job.Run.Workers {
 		if m := c.group.Member(param.Worker(w)); m != nil {
-			out = append(out, coordinator.WorkerStatus{Worker: m.ID, Term: m.Term, Round: m.Round, Waiting: !c.group.Front().Complete(), Ticks: c.ticks,
+			out = append(out, &parleyv1.WorkerStatus{Worker: m.ID, Term: m.Term, Round: m.Round, Waiting: !c.group.Front().Complete(), Ticks: c.ticks,
 				Busy: c.busy[m.ID]})
 		}
 	}

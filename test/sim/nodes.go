@@ -9,6 +9,7 @@ import (
 	"parley/coordinator"
 	"parley/internal/param"
 	"parley/internal/process/panics"
+	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
 	"parley/ps/optim"
 	"parley/trainer"
@@ -63,8 +64,11 @@ func (t *trainerNode) draw(key uint64, values ...float64) float64 {
 	return values[hash(t.world.config.Uneven, uint64(slices.Index(t.world.names, t.name)), key)%uint64(len(values))]
 }
 
-func (t *trainerNode) holds() coordinator.NodeInventory {
-	return coordinator.NodeInventory{Any: t.engaged, Prepared: t.routes != nil, Workers: t.status()}
+func (t *trainerNode) holds() *parleyv1.Holding {
+	if !t.engaged {
+		return nil
+	}
+	return &parleyv1.Holding{Prepared: t.routes != nil, Workers: t.status()}
 }
 
 func (t *trainerNode) disowned() {
@@ -86,17 +90,17 @@ func (t *trainerNode) heartbeat() {
 	if !t.alive {
 		return
 	}
-	t.tell(coordinator.NodeProgress{Workers: t.status()})
+	t.tell(&parleyv1.JobProgress{Workers: t.status()})
 	t.world.After(t.world.period(250*time.Millisecond), t.heartbeat)
 }
 
-func (t *trainerNode) status() (out []coordinator.WorkerStatus) {
+func (t *trainerNode) status() (out []*parleyv1.WorkerStatus) {
 	if t.group != nil {
 		return t.group.status()
 	}
 	for _, id := range slices.Sorted(maps.Keys(t.workers)) {
 		h := t.workers[id]
-		out = append(out, coordinator.WorkerStatus{Worker: id, Term: h.worker.Term, Round: h.worker.Round(), Waiting: !h.worker.Complete(), Ticks: h.ticks})
+		out = append(out, &parleyv1.WorkerStatus{Worker: id, Term: h.worker.Term, Round: h.worker.Round(), Waiting: !h.worker.Complete(), Ticks: h.ticks})
 	}
 	return out
 }
@@ -104,50 +108,64 @@ func (t *trainerNode) status() (out []coordinator.WorkerStatus) {
 func (t *trainerNode) execute(o coordinator.Order) {
 	w := t.world
 	t.engaged = true
-	switch {
-	case o.Stream != nil:
+	switch m := o.Message.Content().(type) {
+	case *parleyv1.StreamOrder:
 		t.streamOrder(o.Stream)
-	case o.Task != nil:
-		t.runTask(o.Fit, o.Task)
-	case o.Scan != nil:
+	case *parleyv1.Fit: // only tasks have such orders here
+		t.runTask(m)
+	case *parleyv1.Scan:
 		t.tell(coordinator.ScanResponse{Train: w.config.Manifest})
-	case o.Prepare != nil && w.storageError() != nil:
-		t.tell(coordinator.PrepareResponse{Err: w.storageError()})
-	case o.Prepare != nil:
-		t.routes = o.Prepare.Servers
-		t.tell(coordinator.PrepareResponse{})
-	case o.Route != nil:
+	case *parleyv1.Prepare:
+		err := w.storageError()
+		if err == nil {
+			t.routes = m.Ranges
+		}
+		t.tell(&parleyv1.Prepared{Fault: parleyv1.FaultOf(err)})
+	case *parleyv1.Route:
 		if t.routes == nil {
 			return
 		}
-		t.routes = o.Route.Servers
-		maps.DeleteFunc(t.workers, func(_ param.Worker, h *workerDriver) bool { return h.worker.Term < o.Route.Floor })
+		t.routes = m.Ranges
+		maps.DeleteFunc(t.workers, func(_ param.Worker, h *workerDriver) bool { return h.worker.Term < m.Floor })
 		if t.group != nil {
-			t.group.revoke(o.Route.Floor)
+			t.group.revoke(m.Floor)
 		}
-	case o.Assign != nil && w.config.Job.Method().FullBatch():
+	case *parleyv1.Assign:
+		t.assign(m.Workers)
+	case *parleyv1.Release:
+		t.release(m.Workers)
+	case *parleyv1.Evaluate:
+		for _, u := range m.Units {
+			t.tell(coordinator.EvaluateResponse{Unit: u.Value(), Summary: t.world.evaluate()})
+		}
+	}
+}
+
+func (t *trainerNode) assign(list []*parleyv1.Assignment) {
+	w := t.world
+	if w.config.Job.Method().FullBatch() {
 		if t.group == nil {
 			t.group = newFullBatchDriver(t)
 		}
-		t.group.assign(o.Assign)
-	case o.Release != nil && t.group != nil:
-		t.group.release(o.Release)
-	case o.Assign != nil:
-		for _, a := range o.Assign {
-			h := &workerDriver{node: t, step: t.step, until: a.Until, worker: trainer.NewWorker(a.Worker, a.Term,
-				a.Round, trainer.NewPartitioner(w.planned.Ranges), w.rule().Pulled())}
-			t.workers[a.Worker] = h
-			h.begin()
-		}
-	case o.Release != nil:
-		for _, a := range o.Release {
-			if h := t.workers[a.Worker]; h != nil && h.worker.Term == a.Term {
-				h.release, h.leaveAt = true, a.Until
-			}
-		}
-	case o.Evaluate != nil:
-		for _, u := range o.Evaluate {
-			t.tell(coordinator.EvaluateResponse{Unit: u, Summary: t.world.evaluate()})
+		t.group.assign(list)
+		return
+	}
+	for _, a := range list {
+		h := &workerDriver{node: t, step: t.step, until: a.Until, worker: trainer.NewWorker(a.Worker, a.Term,
+			a.Round, trainer.NewPartitioner(w.planned.Ranges), w.rule().Pulled())}
+		t.workers[a.Worker] = h
+		h.begin()
+	}
+}
+
+func (t *trainerNode) release(list []*parleyv1.Assignment) {
+	if t.group != nil {
+		t.group.release(list)
+		return
+	}
+	for _, a := range list {
+		if h := t.workers[a.Worker]; h != nil && h.worker.Term == a.Term {
+			h.release, h.leaveAt = true, a.Until
 		}
 	}
 }

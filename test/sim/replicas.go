@@ -4,9 +4,9 @@ import (
 	"maps"
 	"time"
 
-	"parley/coordinator"
 	"parley/internal/param"
 	"parley/internal/process/panics"
+	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
 )
 
@@ -39,10 +39,11 @@ func (f *replicaStream) waited() time.Duration {
 }
 
 // replicate follows an order about the replica of a range.
-func (s *serverNode) replicate(o *coordinator.ReplicateOrder) {
+func (s *serverNode) replicate(o *parleyv1.CopyOrder) {
+	view := param.ReplicaView(o.View)
 	if o.Forget {
 		maps.DeleteFunc(s.copies, func(id param.RangeID, _ *ps.Range) bool {
-			return id.Original() == o.Range && (o.View == 0 || id.View() == o.View)
+			return id.Original() == o.Range && (view == 0 || id.View() == view)
 		})
 		return
 	}
@@ -52,7 +53,7 @@ func (s *serverNode) replicate(o *coordinator.ReplicateOrder) {
 		return
 	}
 	w, era, state := s.world, s.era, r.ReplicaState(r.Snapshot(), o.Whole)
-	f := &replicaStream{of: s, id: o.Range, view: o.View, to: w.servers[param.NodeID(o.To)]}
+	f := &replicaStream{of: s, id: o.Range, view: view, to: w.servers[param.NodeID(o.To)]}
 	if o.Whole {
 		if err := r.CheckNoRequests(); err != nil {
 			f.tell(err)
@@ -71,7 +72,7 @@ func (s *serverNode) replicate(o *coordinator.ReplicateOrder) {
 			return
 		}
 		copied := panics.Must(ps.Adopt(w.spec(o.Range), state))
-		f.to.copies[o.Range.Copy(o.View)], f.to.era = copied, era
+		f.to.copies[o.Range.Copy(view)], f.to.era = copied, era
 		f.there = true
 		for range f.queue {
 			f.gate.Send(s.world.steady())
@@ -182,12 +183,12 @@ func (f *replicaStream) acknowledge(number int64) {
 func (f *replicaStream) tell(err error) {
 	if !f.told {
 		f.told = true
-		f.of.tell(coordinator.ReplicateResponse{Range: f.id, View: f.view, Err: err})
+		f.of.tell(&parleyv1.Copied{Range: f.id, View: uint32(f.view), Fault: parleyv1.FaultOf(err)})
 	}
 }
 
 // promote has replicas take the place of their ranges.
-func (s *serverNode) promote(o *coordinator.PromoteReplicaOrder) {
+func (s *serverNode) promote(o *parleyv1.Promote) {
 	w, err := s.world, error(nil)
 	for _, number := range o.Copies {
 		r, id := s.copies[number], number.Original()
@@ -205,7 +206,7 @@ func (s *serverNode) promote(o *coordinator.PromoteReplicaOrder) {
 		}
 		w.Faults.Promoted++
 	}
-	s.tell(coordinator.PromoteReplicaResponse{Err: err})
+	s.tell(&parleyv1.Promoted{Fault: parleyv1.FaultOf(err)})
 }
 
 // cutServer separates a server from the coordinator, but not from trainers and replicas. It goes on until it

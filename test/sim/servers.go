@@ -10,23 +10,25 @@ import (
 	"parley/internal/net/exchange"
 	"parley/internal/param"
 	"parley/internal/process/panics"
+	"parley/internal/stream/streamjob"
+	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
 )
 
 // serverNode is a simulated parameter server.
 type serverNode struct {
 	*node
-	era     int
+	era     int64
 	ranges  map[param.RangeID]*ps.Range
 	waiting map[ps.PullTicket]func(ps.PullResponse)
 	tickets ps.PullTicket
-	due     *coordinator.Checkpoint
+	due     *parleyv1.CheckpointName
 	wanted  []param.RangeID                // the ranges to write for the checkpoint due
 	parts   map[param.RangeID][]byte       // the parts of it that are written
 	kept    map[param.RangeID]*ps.Snapshot // the copy of the best epoch
 
 	staged     stagedModel
-	publishing *coordinator.StreamOrder
+	publishing *streamjob.Order
 
 	still     time.Duration // the server is stalled until this time
 	followers map[param.RangeID]*replicaStream
@@ -50,8 +52,11 @@ func (s *serverNode) member() coordinator.Member {
 	return coordinator.Member{Node: s.name, Bind: string(s.name), Server: true}
 }
 
-func (s *serverNode) holds() coordinator.NodeInventory {
-	return coordinator.NodeInventory{Any: s.era > 0 || len(s.ranges)+len(s.copies) > 0, Era: s.era, Ranges: slices.AppendSeq(s.ids(), maps.Keys(s.copies))}
+func (s *serverNode) holds() *parleyv1.Holding {
+	if s.era == 0 && len(s.ranges)+len(s.copies) == 0 {
+		return nil
+	}
+	return &parleyv1.Holding{Era: s.era, Ranges: slices.AppendSeq(s.ids(), maps.Keys(s.copies))}
 }
 
 func (s *serverNode) disowned() {
@@ -67,7 +72,7 @@ func (s *serverNode) heartbeat() {
 		return
 	}
 	if s.world.Now() >= s.still {
-		s.tell(coordinator.NodeProgress{Ranges: s.status()})
+		s.tell(&parleyv1.JobProgress{Ranges: s.status()})
 	}
 	s.world.After(s.world.period(250*time.Millisecond), s.heartbeat)
 }
@@ -129,50 +134,54 @@ func (w *World) drainServer() {
 
 func (s *serverNode) execute(o coordinator.Order) {
 	w := s.world
-	switch {
-	case o.Probe != nil:
-		s.tell(w.probe(o.Probe))
-	case o.Stream != nil:
-		s.publish(o.Stream)
-	case o.Create != nil:
-		err := s.create(o.Create)
-		s.tell(coordinator.CreateRangesResponse{Era: o.Create.Era, Err: err})
-	case o.Fence != nil:
-		answer := slices.Clone(o.Fence)
-		for i, f := range answer {
-			answer[i].Next = s.fence(f, o.Ranges)
+	switch m := o.Message.Content().(type) {
+	case *parleyv1.Probe:
+		s.tell(w.probe(m))
+	case *parleyv1.StreamOrder:
+		s.publish(o)
+	case *parleyv1.Create:
+		err := s.create(m)
+		s.tell(&parleyv1.Created{Era: m.Era, Fault: parleyv1.FaultOf(err)})
+	case *parleyv1.FenceOrder:
+		answer := new(parleyv1.Fenced)
+		for _, f := range m.Fences {
+			answer.Fences = append(answer.Fences, &parleyv1.Fence{Worker: f.Worker, Term: f.Term, Next: s.fence(f, m.Ranges)})
 		}
-		s.afterReplication(o.Ranges, func() {
-			s.tell(coordinator.FenceResponse{Fences: answer})
-		})
-	case o.Snapshot != nil && o.Snapshot.InMemory():
-		s.keep(o.Snapshot.Checkpoint, o.Ranges)
-	case o.Snapshot != nil:
-		s.snapshot(o.Snapshot.Checkpoint, o.Ranges)
-	case o.Commit != nil:
-		s.tell(coordinator.CommitCheckpointResponse{Checkpoint: o.Commit.Checkpoint, Err: w.commit(o.Commit)})
-	case o.Yield != nil:
-		s.yield(o.Yield)
-	case o.Copy != nil:
-		s.replicate(o.Copy)
-	case o.Promote != nil:
-		s.promote(o.Promote)
-	case o.Poll:
-		s.tell(coordinator.NodeProgress{Ranges: s.status()})
-	case o.Save != nil && !o.Save.Ahead:
-		w.result = w.weights(o.Save.Servers)
-		s.tell(coordinator.SaveModelResponse{SHA256: "simulated"})
+		s.afterReplication(m.Ranges, func() { s.tell(answer) })
+	case *parleyv1.Snapshot:
+		if coordinator.CheckpointNamed(m.Name).InMemory() {
+			s.keep(m.Name, m.Ranges)
+		} else {
+			s.snapshot(m.Name, m.Ranges)
+		}
+	case *parleyv1.Commit:
+		err := w.commit(coordinator.CheckpointNamed(m.Name), o.Checkpoint)
+		s.tell(&parleyv1.Committed{Name: m.Name, Fault: parleyv1.FaultOf(err)})
+	case *parleyv1.Yield:
+		s.yield(m)
+	case *parleyv1.CopyOrder:
+		s.replicate(m)
+	case *parleyv1.Promote:
+		s.promote(m)
+	case *parleyv1.Poll:
+		s.tell(&parleyv1.JobProgress{Ranges: s.status()})
+	case *parleyv1.Save:
+		if !m.Ahead {
+			w.result = w.weights(m.Ranges)
+			s.tell(&parleyv1.Saved{Sha256: "simulated"})
+		}
 	}
 }
 
 // create makes ranges, new or of a checkpoint.
-func (s *serverNode) create(o *coordinator.CreateRangesOrder) error {
+func (s *serverNode) create(o *parleyv1.Create) error {
 	w := s.world
 	s.disowned()
 	s.era = o.Era
-	for _, id := range o.Ranges {
+	for _, x := range o.Ranges {
+		id := x.Range
 		r := ps.NewRange(w.spec(id))
-		if o.From != nil && o.From.InMemory() {
+		if o.From != nil && coordinator.CheckpointNamed(o.From).InMemory() {
 			if s.kept[id] == nil || s.kept[id].Version != o.From.Version {
 				return param.Errorf(param.NotOwner, "no copy of range %d", id)
 			}
@@ -199,7 +208,7 @@ func (s *serverNode) create(o *coordinator.CreateRangesOrder) error {
 }
 
 // fence raises a term on some ranges and returns the least round that one needs.
-func (s *serverNode) fence(f coordinator.Fence, ranges []param.RangeID) param.Round {
+func (s *serverNode) fence(f *parleyv1.Fence, ranges []param.RangeID) param.Round {
 	least := ^param.Round(0)
 	for _, id := range ranges {
 		if s.ranges[id] == nil {
@@ -217,15 +226,15 @@ func (s *serverNode) fence(f coordinator.Fence, ranges []param.RangeID) param.Ro
 }
 
 // snapshot writes each range when it reaches the checkpoint's version.
-func (s *serverNode) snapshot(c coordinator.Checkpoint, ranges []param.RangeID) {
-	s.due, s.wanted, s.parts = &c, ranges, map[param.RangeID][]byte{}
+func (s *serverNode) snapshot(c *parleyv1.CheckpointName, ranges []param.RangeID) {
+	s.due, s.wanted, s.parts = c, ranges, map[param.RangeID][]byte{}
 	for _, id := range ranges {
 		if s.ranges[id] == nil {
 			panic("a snapshot of a range that is not here")
 		}
 		if s.ranges[id].Version() > c.Version {
 			s.due = nil
-			s.tell(coordinator.SnapshotResponse{Checkpoint: c, Passed: true})
+			s.tell(&parleyv1.Snapped{Name: c, Passed: true})
 			return
 		}
 	}
@@ -244,13 +253,14 @@ func (s *serverNode) takeSnapshots() {
 		if w.Mishap(w.config.Full, "parts of checkpoints that found no room") {
 			w.Faults.Unwritten++
 			s.due = nil
-			s.tell(coordinator.SnapshotResponse{Checkpoint: *c, Err: param.Errorf(param.Retryable, "no space left on device")})
+			err := param.Errorf(param.Retryable, "no space left on device")
+			s.tell(&parleyv1.Snapped{Name: c, Fault: parleyv1.FaultOf(err)})
 			return
 		}
 		s.parts[id] = w.writePart(s, id, s.ranges[id].Snapshot())
 	}
 	if len(s.parts) == len(s.wanted) {
-		done := coordinator.SnapshotResponse{Checkpoint: *c, Parts: s.parts}
+		done := &parleyv1.Snapped{Name: c, Parts: s.parts}
 		s.due = nil
 		s.tell(done)
 	}
@@ -260,10 +270,11 @@ func (s *serverNode) takeSnapshots() {
 const lostReplies = 0.1
 
 // yield hands a range over, in the middle of whatever round it is in.
-func (s *serverNode) yield(o *coordinator.MoveRangeOrder) {
+func (s *serverNode) yield(o *parleyv1.Yield) {
 	w, r := s.world, s.ranges[o.Range]
 	if r == nil {
-		s.tell(coordinator.MoveRangeResponse{Range: o.Range, Err: param.Errorf(param.NotOwner, "range %d is not here", o.Range)})
+		err := param.Errorf(param.NotOwner, "range %d is not here", o.Range)
+		s.tell(&parleyv1.Yielded{Range: o.Range, Fault: parleyv1.FaultOf(err)})
 		return
 	}
 	s.due = nil
@@ -303,7 +314,7 @@ func (s *serverNode) yield(o *coordinator.MoveRangeOrder) {
 				f.attempt()
 			}
 		}
-		s.tell(coordinator.MoveRangeResponse{Range: o.Range, Err: err})
+		s.tell(&parleyv1.Yielded{Range: o.Range, Fault: parleyv1.FaultOf(err)})
 	})
 }
 
@@ -332,13 +343,13 @@ func (s *serverNode) answer(id param.RangeID, answers []ps.PullResponse) {
 	}
 }
 
-func (s *serverNode) status() (out []coordinator.RangeStatus) {
+func (s *serverNode) status() (out []*parleyv1.RangeStatus) {
 	for _, id := range s.ids() {
 		r := s.ranges[id]
-		x := coordinator.RangeStatus{Range: id, Era: s.era, Version: r.Version(), Missing: r.Missing(),
+		x := &parleyv1.RangeStatus{Range: id, Era: s.era, Version: r.Version(), Missing: r.Missing(),
 			Rows: r.Total().Rows, Loss: r.Total().Loss, Waited: s.followers[id].waited()}
 		for _, t := range r.Tallies() {
-			x.Tallies = append(x.Tallies, coordinator.EpochTotals{Rows: t.Rows, Loss: t.Loss})
+			x.Tallies = append(x.Tallies, &parleyv1.Tally{Rows: t.Rows, Loss: t.Loss})
 		}
 		out = append(out, x)
 	}

@@ -6,6 +6,7 @@ import (
 	"parley/coordinator"
 	"parley/coordinator/reachability"
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // node is what servers and trainers have in common: a session with a coordinator.
@@ -25,8 +26,8 @@ type node struct {
 type nodeRole interface {
 	member() coordinator.Member
 	execute(o coordinator.Order)
-	// holds returns what the node has of the job, and disowned ends that.
-	holds() coordinator.NodeInventory
+	// holds returns what the node has of the job, or nil, and disowned ends that.
+	holds() *parleyv1.Holding
 	disowned()
 }
 
@@ -58,7 +59,7 @@ func (n *node) register() {
 
 // begin makes the node a member of the job. The coordinator goes on with what the node has only while it takes the job
 // over.
-func (s *session) begin(held coordinator.NodeInventory) {
+func (s *session) begin(held *parleyv1.Holding) {
 	o, n := s.coordinator, s.node
 	if !o.open || n.session != s || !n.alive || n.cut { // the connection is broken
 		return
@@ -69,7 +70,7 @@ func (s *session) begin(held coordinator.NodeInventory) {
 	o.links.Join(reachability.Node{Name: n.name, Address: member.Bind, Trainer: member.Trainer, Server: member.Server})
 	clear(n.suspects)
 	takingOver := o.machine.TakingOver()
-	if held.Any && !takingOver {
+	if held != nil && !takingOver {
 		s.deliver(n.endJob)
 	}
 	o.machine.Join(o.world.clock(), member)
@@ -80,7 +81,7 @@ func (s *session) begin(held coordinator.NodeInventory) {
 }
 
 func (s *session) order(o coordinator.Order) {
-	if o.End != nil {
+	if o.Message.GetEnd() != nil {
 		s.deliver(s.node.endJob)
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"parley/coordinator"
 	"parley/internal/artifact"
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
 )
 
@@ -62,7 +63,7 @@ func (w *World) storageError() error {
 	return nil
 }
 
-func (w *World) probe(o *coordinator.ProbeStorageOrder) (r coordinator.ProbeStorageResponse) {
+func (w *World) probe(o *parleyv1.Probe) (r coordinator.ProbeStorageResponse) {
 	s := w.storage
 	r.Err = w.storageError()
 	switch {
@@ -78,20 +79,20 @@ func (w *World) probe(o *coordinator.ProbeStorageOrder) (r coordinator.ProbeStor
 	return r
 }
 
-func (w *World) commit(o *coordinator.CommitCheckpointOrder) error {
+func (w *World) commit(c coordinator.Checkpoint, o *coordinator.CheckpointContents) error {
 	if err := w.storageError(); err != nil {
 		return err
 	}
 	s := w.storage
 	for id, name := range o.Parts {
 		if part := s.parts[partKey{string(name), param.RangeID(id)}]; part == nil || w.isLost(part) {
-			return param.Errorf(param.Retryable, "part %d of %s is missing", id, o.Dir)
+			return param.Errorf(param.Retryable, "part %d of %s is missing", id, c.Dir)
 		}
 	}
-	s.complete = slices.DeleteFunc(s.complete, func(f coordinator.FoundCheckpoint) bool { return f.Dir == o.Dir })
-	s.complete = append(s.complete, coordinator.FoundCheckpoint{Checkpoint: o.Checkpoint, Stream: o.Stream, Head: w.config.Manifest})
+	s.complete = slices.DeleteFunc(s.complete, func(f coordinator.FoundCheckpoint) bool { return f.Dir == c.Dir })
+	s.complete = append(s.complete, coordinator.FoundCheckpoint{Checkpoint: c, Stream: o.Stream, Head: w.config.Manifest})
 	for id, name := range o.Parts { // a repeated round writes other files, which count only from now on
-		s.parts[partKey{o.Dir, param.RangeID(id)}] = s.parts[partKey{string(name), param.RangeID(id)}]
+		s.parts[partKey{c.Dir, param.RangeID(id)}] = s.parts[partKey{string(name), param.RangeID(id)}]
 	}
 	w.repair()
 	return nil

@@ -78,7 +78,7 @@ func (s *streamStep) batchOf(worker param.Worker, round param.Round) (rows int64
 	return rows, checksum
 }
 
-func (t *trainerNode) streamOrder(o *coordinator.StreamOrder) {
+func (t *trainerNode) streamOrder(o *streamjob.Order) {
 	w := t.world
 	respond := func(r streamjob.Report) {
 		r.Ticket = o.Ticket
@@ -117,8 +117,9 @@ type stagedModel struct {
 	totals  []ps.LossTally
 }
 
-func (s *serverNode) publish(o *coordinator.StreamOrder) {
+func (s *serverNode) publish(order coordinator.Order) {
 	w := s.world
+	o := order.Stream
 	s.publishing = o
 	s.later(3*w.config.Delay, func() {
 		if s.publishing != o { // a later order has canceled it
@@ -126,9 +127,9 @@ func (s *serverNode) publish(o *coordinator.StreamOrder) {
 		}
 		r := coordinator.StreamResponse{Report: streamjob.Report{Ticket: o.Ticket}}
 		if o.Stage {
-			s.staged, r.Err = w.stage(o.Save.Servers)
+			s.staged, r.Err = w.stage(order.Message.GetStream().Save.Ranges)
 		} else {
-			r.Version, r.Err = w.install(s.staged, o.Result)
+			r.Version, r.Err = w.install(s.staged, order.Result)
 		}
 		s.tell(r)
 	})

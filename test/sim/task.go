@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"parley/coordinator"
+	"parley/internal/linalg/buffer"
 	"parley/internal/plan"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // A simulated scoring job makes some passes over its units. The state of a pass is its number, and the result of a unit
@@ -15,10 +17,10 @@ const taskPasses, taskUnits = 3, 12
 
 func unitResult(pass, unit int) string { return fmt.Sprint(pass, unit) }
 
-func (t *trainerNode) runTask(units []plan.Unit, in *coordinator.TaskInput) {
+func (t *trainerNode) runTask(in *parleyv1.Fit) {
 	pass := 0
 	_ = json.Unmarshal(in.State, &pass) // there is none at first
-	for _, u := range units {
+	for _, u := range buffer.Map(in.Units, (*parleyv1.Unit).Value) {
 		result := []byte(unitResult(pass, u.Number))
 		if u.Set == plan.SetNextPass {
 			result = t.world.nextPass(pass, in.Results)

@@ -4,10 +4,10 @@ import (
 	"math"
 	"time"
 
-	"parley/coordinator"
 	"parley/internal/linalg/buffer"
 	"parley/internal/net/exchange"
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
 	"parley/trainer"
 )
@@ -38,7 +38,7 @@ func (h *workerDriver) begin() {
 	switch {
 	case h.release && h.worker.Round() >= h.leaveAt:
 		if h.leaving = true; h.worker.Settled() {
-			h.end(coordinator.WorkerEnded{Released: true})
+			h.end(&parleyv1.WorkerEnd{Released: true})
 		}
 	case h.worker.Round() >= h.until:
 		h.last, h.keys = true, nil
@@ -49,7 +49,7 @@ func (h *workerDriver) begin() {
 	}
 }
 
-func (h *workerDriver) end(e coordinator.WorkerEnded) {
+func (h *workerDriver) end(e *parleyv1.WorkerEnd) {
 	delete(h.node.workers, h.worker.ID)
 	e.Worker, e.Term, e.Round = h.worker.ID, h.worker.Term, h.worker.Round()
 	h.node.tell(e)
@@ -58,7 +58,7 @@ func (h *workerDriver) end(e coordinator.WorkerEnded) {
 // compute makes the round's contribution out of the state that was pulled.
 func (h *workerDriver) compute() {
 	if h.last {
-		h.end(coordinator.WorkerEnded{})
+		h.end(&parleyv1.WorkerEnd{})
 		return
 	}
 	state := h.worker.State()
@@ -160,7 +160,7 @@ func (d *inFlightRequest) reply(from *serverNode, a ps.PullResponse) {
 func (h *workerDriver) receive(r *exchange.Request, a ps.PullResponse) {
 	switch {
 	case a.Err != nil:
-		h.end(coordinator.WorkerEnded{Err: a.Err})
+		h.end(&parleyv1.WorkerEnd{Fault: parleyv1.FaultOf(a.Err)})
 	case r.Push:
 		h.worker.Pushed(r.Range, r.Round)
 		if h.leaving {

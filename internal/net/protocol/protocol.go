@@ -15,7 +15,7 @@ const Release = "0.8.0"
 
 // Version numbers the messages between nodes and clients. It keeps the builds between two releases apart, so raise it
 // for a change that an earlier one of those would misunderstand. Release 0.7.0 accepts nodes of versions up to 4.
-const Version = 5
+const Version = 6
 
 // Header is the gRPC metadata in which each call has the Encode of its caller's build.
 const Header = "parley-build"

@@ -14,7 +14,7 @@ func TestAttachment(t *testing.T) {
 	var a Attachment
 	for _, sent := range []int{3, 3, 2} {
 		m := &parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Fitted{Fitted: &parleyv1.Fitted{
-			Unit: &parleyv1.Unit{Set: string(plan.SetCategories)}, Fit: want}}}
+			Unit: &parleyv1.Unit{Set: plan.SetCategories}, Fit: want}}}
 		var err error
 		for _, p := range Detach(m)[:sent] {
 			err = cmp.Or(err, a.Add(p))

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 var (
@@ -85,7 +86,7 @@ func withKind(k param.ErrorKind, cause error) error {
 	if param.IsSystemFault(cause) {
 		info.Metadata["system"] = "true"
 	}
-	if shortage := encodeShortage(cause); shortage != "" {
+	if shortage := parleyv1.EncodeShortage(cause); shortage != "" {
 		info.Metadata["shortage"] = shortage
 	}
 	st, err := status.New(w.code, cause.Error()).WithDetails(info)
@@ -125,7 +126,7 @@ func errorOf(st *status.Status) error {
 		for k, w := range kinds {
 			if w.reason == info.Reason {
 				return &param.Error{Kind: k, Err: &callError{st}, System: info.Metadata["system"] != "",
-					Shortage: decodeShortage(info.Metadata["shortage"])}
+					Shortage: parleyv1.DecodeShortage(info.Metadata["shortage"])}
 			}
 		}
 	}

@@ -92,10 +92,13 @@ func stairs() string {
 }
 
 // folderOf returns the top-level folder of a package. The test model is a user's program that only tests import, so it
-// stands with them.
+// stands with them. The messages use the shared types of internal, whose transport in turn uses the messages.
 func folderOf(pkg string) string {
 	if within(pkg, "internal/testing/testmodel") {
 		return "test"
+	}
+	if within(pkg, "proto") {
+		return "internal"
 	}
 	folder, _, _ := strings.Cut(pkg, "/")
 	return folder

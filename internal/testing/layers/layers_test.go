@@ -58,7 +58,7 @@ func TestCheckFinds(t *testing.T) {
 	}{
 		"down":             {imports("trainer", "parley/internal/rows/batch"), ""},
 		"up":               {imports("internal/rows/batch", "parley/trainer"), "no import between top-level folders runs upwards"},
-		"up to the wire":   {imports("proto/parley/v1", "parley/internal/param"), "no import between top-level folders runs upwards"},
+		"up from the wire": {imports("proto/parley/v1", "parley/ps"), "no import between top-level folders runs upwards"},
 		"up to node":       {imports("ps/psserver", "parley/node"), "no import between top-level folders runs upwards"},
 		"up in a folder":   {imports("internal/rows/batch", "parley/internal/plan"), "in no earlier row"},
 		"sideways":         {imports("internal/rows/batch", "parley/internal/job"), "in no earlier row"},
@@ -72,7 +72,7 @@ func TestCheckFinds(t *testing.T) {
 		"node in sim":      {imports("test/sim", "parley/node/upload"), "a seed would not replay a run"},
 		"driver in sim":    {imports("test/sim", "parley/ps/psserver"), "a seed would not replay a run"},
 		"ps to optim":      {imports("ps", "parley/ps/optim"), ""},
-		"wire in a core":   {imports("ps", "parley/proto/parley/v1"), "generated types stay at the edge"},
+		"wire in a core":   {imports("ps", "parley/proto/parley/v1"), "only drivers and the coordinator"},
 		"wire in rpc":      {imports("internal/net/rpc", "parley/proto/parley/v1", "google.golang.org/grpc/codes"), ""},
 		"grpc in gossip":   {imports("node/gossip", "google.golang.org/grpc"), "gRPC belongs to drivers"},
 		"net in a core":    {imports("coordinator", "net/netip"), "its driver owns the network"},

@@ -8,7 +8,6 @@ const module = "parley"
 // floors are the top-level folders, the lowest first. No import between them runs
 // upwards, and folders of one floor do not know each other.
 var floors = [][]string{
-	{"proto"},
 	{"internal"},
 	{"datashard/connector/lake/laketable", "datashard/spool", "datashard/rowhash", "datashard/columnuse", "datashard/expansion", "datashard/inmemory"},
 	{"datashard/format/compression", "datashard/shuffle"},
@@ -29,8 +28,6 @@ var floors = [][]string{
 // those of the rows above its own alone, so that packages of one row do not know each
 // other. A new package needs an entry: put it as low as its imports allow.
 var order = [][]string{
-	{"proto/parley/v1"},
-
 	// The ground: vocabulary, arithmetic, the job file, plans, what drivers stand on.
 	{"internal/net/dial", "internal/net/origin", "internal/process/garbage", "internal/process/kernelfile", "internal/process/panics", "internal/linalg/buffer", "internal/process/clock", "internal/testing/samebits", "internal/job/compat", "internal/storage/claim", "internal/storage/diskspace"},
 	{"internal/usermodel", "internal/process/simd", "internal/process/offheap", "internal/storage/dirswap", "internal/storage/filelock", "internal/storage/scratch"},
@@ -49,6 +46,7 @@ var order = [][]string{
 	{"internal/net/protocol", "internal/plan/scaling"},
 	{"internal/diagnostics/leakage", "internal/stream/outlier"},
 	{"internal/linalg/topicmath", "internal/storage/permit", "internal/plan", "internal/text"},
+	{"proto/parley/v1"},
 	{"internal/parse/coltype", "internal/text/lexicon"},
 	{"internal/feature", "internal/feature/screening", "internal/net/rpc"},
 	{"internal/feature/profile"},
@@ -128,9 +126,12 @@ var drivers = either(only("runner"), below("internal/process/clock", "internal/n
 var wired = but(either(only("runner"), below("proto", "internal/net/rpc", "internal/net/reach", "ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "node", "cmd", ".")),
 	below("node/gossip", "node/httpapi"))
 
+// controlled are the cores whose input and output are the control messages: the coordinator and its simulation.
+var controlled = either(only("coordinator"), only("test/sim"))
+
 // messaged are the packages that may use the module of protobuf. datashard/connector/store/protobuf takes its
 // encoding alone.
-var messaged = not(but(not(wired), below("datashard/connector/store/protobuf", "datashard/connector/store/kudu", "predict/export")))
+var messaged = not(but(not(either(wired, controlled)), below("datashard/connector/store/protobuf", "datashard/connector/store/kudu", "predict/export")))
 
 // A ban keeps imports out of packages although floors and order would allow them.
 // Paths of this module are written without its name. Each path, of what is imported
@@ -142,9 +143,9 @@ type ban struct {
 }
 
 var bans = []ban{
-	{"proto", not(wired), "generated types stay at the edge: a core has types of its own, its driver converts"},
+	{"proto", not(either(wired, controlled)), "only drivers and the coordinator know the messages between nodes"},
 	{"google.golang.org/grpc", not(wired), "gRPC belongs to drivers and to internal/net/rpc"},
-	{"google.golang.org/protobuf", not(messaged), "protobuf belongs to drivers and to internal/net/rpc"},
+	{"google.golang.org/protobuf", not(messaged), "protobuf belongs to drivers, the coordinator and internal/net/rpc"},
 	{"net", not(drivers), "a core is stepped: its driver owns the network"},
 	{"internal/process/clock", not(drivers), "a core is stepped: its driver owns the clock and passes the time in"},
 	{"os/signal", not(below("cmd")), "only the command line handles signals; everything else has a context"},
