@@ -72,7 +72,7 @@ func (c *chooser) choose(ctx context.Context, j *job.Job) (*job.Variant, *job.Se
 	j = new(*j)
 	j.Run.TimeLimit = "" // a job may be resumed with another limit
 	key := fmt.Sprintf("%.16x", sha256.Sum256(append(j.Public().Canonical(), c.survey.SHA256...)))
-	if text, err := artifact.ReadJob(j.Output); err == nil && (c.Resume || c.Once != "") {
+	if text, err := artifact.ReadJob(j.Output); err == nil && c.mayRepeat() {
 		if earlier, err := job.Decode(text); err == nil && earlier.Selection != nil &&
 			earlier.Selection.Key == key && earlier.Run.GivenCut().Choice == c.limit.cut {
 			// The trials would give the same result again.

@@ -18,39 +18,16 @@ import (
 	"parley/internal/plan"
 	"parley/internal/storage/tempdir"
 	"parley/node/access"
-	"parley/node/client"
 	"parley/node/exit"
 )
 
-// planResume decides what Request.Resume does. It returns a result if the job has finished in its output.
-func (s *submission) planResume(ctx context.Context) (_ *Result, err error) {
-	var finished *artifact.Report
-	output := s.job.Output
-	s.continues = true
-	switch {
-	case client.Replaces(output): // the model there is that of an earlier job
-	case s.Force:
-		_, none := artifact.Open(output)
-		s.continues = none != nil
-	default:
-		finished, s.replaces, err = s.finishedReport(ctx, s.job)
-	}
-	switch {
-	case err != nil:
+// finishedResult is the result of a job that has finished in its output before this run.
+func (s *submission) finishedResult(report *artifact.Report) (*Result, error) {
+	if err := s.checkHasFolds(report); err != nil {
 		return nil, err
-	case finished != nil:
-		if err := s.checkHasFolds(finished); err != nil {
-			return nil, err
-		}
-		s.warnf("the job has already finished in %s; --force trains it again", access.ShortPath(output))
-		return &Result{Job: s.job, Report: finished, Trained: trainedJob(output)}, nil
-	case s.continues:
-		if stored, err := s.jobOf(ctx, output); err == nil { // there may be none
-			job.ResumeEncodings(s.job, stored)
-		}
-		s.keepEarlierRules(ctx, s.job)
 	}
-	return nil, nil
+	s.warnf("the job has already finished in %s; --force trains it again", access.ShortPath(s.job.Output))
+	return &Result{Job: s.job, Report: report, Trained: trainedJob(s.job.Output)}, nil
 }
 
 // checkHasFolds refuses to take a finished job for this one if it lacks the cross-validation of the request.
@@ -84,18 +61,17 @@ func (r *run) keepEarlierRules(ctx context.Context, j *job.Job) {
 	}
 }
 
-// finishedReport returns the report in a job's output if this job has finished there, and nil if it has yet to. It is
-// an error if the output has the model of another job or of other data. unsaved says that the job was killed between
-// writing its model and its report.
-func (r *run) finishedReport(ctx context.Context, j *job.Job) (report *artifact.Report, unsaved bool, err error) {
+// compareOutput returns how far a job has come in its output, and the report of a finishedModel. It is an error if the
+// output has the model of another job or of other data.
+func (r *run) compareOutput(ctx context.Context, j *job.Job) (outputState, *artifact.Report, error) {
 	dir, remove, err := r.localResults(ctx, j.Output)
 	if err != nil {
-		return nil, false, exit.Usagef("output: %w", err)
+		return noModel, nil, exit.Usagef("output: %w", err)
 	}
 	defer remove()
 	model, err := artifact.Open(dir)
 	if err != nil {
-		return nil, false, nil // opening the output reports a model that is damaged
+		return noModel, nil, nil // opening the output reports a model that is damaged
 	}
 	another := func(what string) error {
 		return exit.Usagef("%s already holds a finished model of %s: choose another output, "+
@@ -118,36 +94,36 @@ func (r *run) finishedReport(ctx context.Context, j *job.Job) (report *artifact.
 	text, _ := artifact.ReadJob(dir)
 	earlier, err := job.Decode(text)
 	if err != nil {
-		return nil, false, another("another job")
+		return someModel, nil, another("another job")
 	}
 	trainMoved, testMoved := followMove(&earlier.Data.Train, &j.Data.Train), followMove(earlier.Data.Test, j.Data.Test)
 	// If model.start_from is the job's own output, it now finds the job's own model, which makes it no other job.
 	same := tables.Pin(j).WithoutResolvedStart().WithDefaultsOf(earlier).SameSettings(earlier.WithoutResolvedStart())
 	if !same || saved != model.SHA256() {
-		return nil, false, another("another job")
+		return someModel, nil, another("another job")
 	}
 	trained, _ := model.MadeBy() // verifyFinished reports a damaged model
 	j = new(*withModuleOf(j, trained))
 	j.Data.Rules = earlier.Data.Rules // its hashes are those of the rows as its release has read them
-	report, err = artifact.ReadReport(dir)
+	report, err := artifact.ReadReport(dir)
 	hasReport := err == nil && report.ModelSHA256 == model.SHA256()
 	rows := artifact.RowsHash{Cells: model.DataSHA256}
 	if hasReport {
 		rows.Partitions = report.PartitionsSHA256
 	}
 	if changed, err := r.dataChanged(ctx, j, j.Data.Train, rows, began, trainMoved); err != nil || changed {
-		return nil, false, cmp.Or(err, another("other data"))
+		return someModel, nil, cmp.Or(err, another("other data"))
 	}
 	if !hasReport {
-		return nil, true, nil
+		return unsavedModel, nil, nil
 	}
 	if j.Data.Test != nil && report.TestSHA256 != "" {
 		if changed, err := r.dataChanged(ctx, j, *j.Data.Test, report.TestRows(), began, testMoved); err != nil ||
 			changed {
-			return nil, false, cmp.Or(err, another("other test data"))
+			return someModel, nil, cmp.Or(err, another("other test data"))
 		}
 	}
-	return report, false, r.verifyFinished(ctx, j.Output)
+	return finishedModel, report, r.verifyFinished(ctx, j.Output)
 }
 
 // verifyFinished checks all files of the model in an output against their hashes. It downloads a remote model.

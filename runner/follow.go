@@ -18,7 +18,7 @@ import (
 // follow shows a job's progress until it ends, and writes its results. Cancelling ctx stops the job.
 func (s *submission) follow(ctx context.Context, id string) (*Result, error) {
 	s.announce(s.job, id)
-	w := &watcher{Observer: s.Observer, log: client.NewEventWriter(s.output, s.job, s.continues && !s.job.Publishes())}
+	w := &watcher{Observer: s.Observer, log: client.NewEventWriter(s.output, s.job, s.resumes() && !s.job.Publishes())}
 	defer w.log.Close()
 	w.early = s.cluster.DownloadEarly(s.output, id)
 	defer w.early.Close()
@@ -39,7 +39,7 @@ func (s *submission) follow(ctx context.Context, id string) (*Result, error) {
 		return nil, exit.Failuref("job %s: %w: repeat the command to continue it", id, errInterruptedElsewhere)
 	case outcome.GetStopped() && outcome.GetHasCheckpoint():
 		return nil, exit.Failuref("job %s: %s; continue with %s", id, message, s.howToResume())
-	case s.resumes() && outcome.GetNoCheckpoint():
+	case s.resumeApplies() && outcome.GetNoCheckpoint():
 		return nil, exit.Usagef("%s, with --resume=false", message) // a redraft would not help
 	case outcome.GetFault() != nil && outcome.GetHasCheckpoint() && !s.job.IsStream() && outcome.GetFault().GetKind() != int32(param.Diverged):
 		return nil, describeFault(id, outcome, fmt.Errorf("%s. After fixing this, continue from the checkpoint of round %d with %s",
@@ -56,9 +56,9 @@ func (s *submission) follow(ctx context.Context, id string) (*Result, error) {
 	if p := report.Publication; s.job.Publishes() && p != nil && p.JobID != id {
 		s.warnf("no version is added, since version %d has this job and these rows; --force adds one", p.Version)
 	}
-	mayStartOver := s.resumes() || s.job.Publishes()
+	mayStartOver := s.resumeApplies() || s.job.Publishes()
 	return s.withVerdict(&Result{Job: w.log.Job, ID: id, Report: report, Trained: trainedJob(s.output.Dir),
-		Resumed: s.continues && (w.resumed || !mayStartOver)})
+		Resumed: s.resumes() && (w.resumed || !mayStartOver)})
 }
 
 // announce tells the observer of a job whose events follow.
@@ -143,7 +143,7 @@ func (s *submission) howToResume() string {
 	}
 	// The command names the cluster, since only that may have access to the checkpoints.
 	again := "parley resume " + access.Quoted(s.job.Output) + s.Cluster.Flags
-	if s.replaces && !s.job.IsStream() { // the finished model is still there
+	if s.replaces() && !s.job.IsStream() { // the finished model is still there
 		again += " --force"
 	}
 	if s.job.Model.About().RunsCode {

@@ -108,7 +108,7 @@ func (s *submission) repeat(ctx context.Context, earlier *artifact.Report) (_ *R
 
 // checkHasNoVersions refuses a job without run.publish if its output has versions. Its model would not be the current one.
 func (s *submission) checkHasNoVersions(ctx context.Context) error {
-	if strings.Contains(s.job.Output, "://") && !s.replaces { // the job is refused anyway if there is a model
+	if strings.Contains(s.job.Output, "://") && !s.Force { // the job is refused anyway if there is a model
 		return nil
 	}
 	remote := s.storage.Remote()

@@ -33,8 +33,7 @@ func (r Runner) Continue(ctx context.Context, request Request) (*Result, error) 
 	if err != nil {
 		return nil, err
 	}
-	_, unfinished := artifact.Open(j.Output)
-	if unfinished == nil && !request.Force && !request.Resume && !j.Run.KeepsVersions() && !client.Replaces(j.Output) {
+	if !request.Force && !request.Resume && !j.Run.KeepsVersions() && outputStateOf(j.Output) == someModel {
 		return nil, exit.Usagef("%s contains a finished model, so there is nothing to resume: "+
 			"use parley train --force to retrain it", request.Path)
 	}
@@ -44,7 +43,7 @@ func (r Runner) Continue(ctx context.Context, request Request) (*Result, error) 
 	if err := pinCode(j); err != nil {
 		return nil, err
 	}
-	return (&submission{run: run, job: j, continues: true}).train(ctx)
+	return (&submission{run: run, job: j, stored: true}).train(ctx)
 }
 
 // Resubmit is Continue for a request.Path that is the ID of a job, even if a directory has that name.
@@ -65,7 +64,7 @@ func (r Runner) Resubmit(ctx context.Context, request Request) (*Result, error) 
 			return nil, err
 		}
 	}
-	return (&submission{run: run, job: j, continues: true}).train(ctx)
+	return (&submission{run: run, job: j, stored: true}).train(ctx)
 }
 
 // IsResumable reports whether a job in a phase has ended without a model.

@@ -9,6 +9,7 @@
 //   - choose.go: choosing among the variants of a draft, with package selection.
 //   - folds.go and tune.go: cross-validation and tuning, with the packages crossval and tune.
 //   - trials.go and trialstart.go: the pool that trains the trials of these three, and when each trial starts.
+//   - decide.go: whether a run starts, resumes, follows another job or is finished.
 //   - resume.go and finished.go: resuming a job, and recognizing one that has finished.
 //   - publish.go: the versions of an output with run.publish, and runs that only repeat one.
 //

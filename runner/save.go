@@ -24,7 +24,7 @@ func (s *submission) save(id string, outcome *parleyv1.Outcome, log *client.Even
 	s.drafted.addWarnings(outcome)
 	withdraw := s.offerCheckpoints(log.Job, id)
 	defer withdraw()
-	report, err := s.cluster.Save(s.output, id, outcome, log, s.replaces)
+	report, err := s.cluster.Save(s.output, id, outcome, log, s.replaces())
 	if errors.Is(err, client.ErrUnsaved) && !s.Cluster.standing() {
 		// The working directory comes first, since a scheduler may delete the temporary one when its job ends.
 		if dir := s.cluster.Rescue(id, outcome, ".", os.TempDir()); dir != "" {

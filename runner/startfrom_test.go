@@ -314,7 +314,7 @@ func TestStartFromFailsIfTheModelIsReplacedMeanwhile(t *testing.T) {
 	f.must(err)
 	f.must(os.RemoveAll("out"))
 	f.must(os.Rename("other", "out"))
-	_, err = (&submission{run: r, job: j, continues: true}).train(t.Context())
+	_, err = (&submission{run: r, job: j, stored: true}).train(t.Context())
 	if err == nil || !strings.Contains(err.Error(), "but the job has begun with") {
 		t.Errorf("the error is %v", err)
 	}

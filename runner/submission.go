@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 
+	"parley/internal/artifact"
 	"parley/internal/artifact/versions"
 	"parley/internal/job"
 	"parley/internal/param"
@@ -19,18 +20,16 @@ type submission struct {
 	*run
 	job     *job.Job
 	drafted *draftedJob // nil unless this request has drafted the job
-	// continues says that the job looks for a checkpoint. It is set from the start if the job was read from its output.
-	continues bool
+	stored  bool        // the job was read from its output or from a cluster
 
-	replaces bool // the job may replace the model in its output
-	restarts bool // the job is a stream that starts from scratch
-	cluster  *connection
-	output   *client.Output
-	rows     *presentRows
-	staged   *stagedRows          // nil unless the job stages rows, and this request follows it
-	history  *versions.History    // of the output before this run; nil unless the job publishes
-	folds    *crossValidation     // nil without Request.Folds
-	sent     *checkpoint.Manifest // of the checkpoint that was uploaded to resume from, or nil
+	found   situation // see plan
+	cluster *connection
+	output  *client.Output
+	rows    *presentRows
+	staged  *stagedRows          // nil unless the job stages rows, and this request follows it
+	history *versions.History    // of the output before this run; nil unless the job publishes
+	folds   *crossValidation     // nil without Request.Folds
+	sent    *checkpoint.Manifest // of the checkpoint that was uploaded to resume from, or nil
 }
 
 // train runs the job, unless it has finished already.
@@ -51,7 +50,7 @@ func (s *submission) train(ctx context.Context) (*Result, error) {
 		return finished, err
 	}
 	if !s.Detach && s.output == nil {
-		if s.output, err = s.storage.OpenOutput(ctx, s.job.Output, s.replaces); err != nil {
+		if s.output, err = s.storage.OpenOutput(ctx, s.job.Output, s.replaces()); err != nil {
 			return nil, err
 		}
 	}
@@ -101,49 +100,69 @@ func (s *submission) close(fresh bool) {
 	}
 }
 
-// resumes reports whether Request.Resume applies. It does not to a stream, which always continues, nor to a batch job
-// with run.publish, which does whenever it can.
-func (s *submission) resumes() bool { return s.Resume && !s.job.Run.KeepsVersions() }
+// resumeApplies reports whether Request.Resume applies. It does not to a stream, which always continues, nor to a batch
+// job with run.publish, which does whenever it can.
+func (s *submission) resumeApplies() bool { return s.Resume && !s.job.Run.KeepsVersions() }
 
-// plan decides where the job begins, and whether it may replace a model. It returns a result if nothing is left to do.
-func (s *submission) plan(ctx context.Context) (*Result, error) {
+// resumes reports whether the job looks for a checkpoint.
+func (s *submission) resumes() bool {
+	next, _ := s.found.decide()
+	return next == resume
+}
+
+// replaces reports whether the job may replace the model in its output.
+func (s *submission) replaces() bool {
+	_, replaces := s.found.decide()
+	return replaces
+}
+
+// plan finds the situation of the job, and prepares the job for the action that follows from it. It returns a result
+// if nothing is left to do.
+func (s *submission) plan(ctx context.Context) (_ *Result, err error) {
 	j := s.job
 	if err := s.checkFolds(j); err != nil {
 		return nil, err
 	}
-	if j.IsStream() && s.Force && s.continues {
+	s.found = situation{force: s.Force, resume: s.Resume, stored: s.stored,
+		stream: j.IsStream(), publishes: j.Publishes(), checkpoints: j.Run.Checkpoint.Interval() > 0}
+	if j.IsStream() && s.Force && s.stored {
 		s.warnf("the stream continues despite --force: parley train --force starts it from scratch")
 	}
-	s.replaces, s.restarts = s.Force, j.IsStream() && s.Force && !s.continues
-	if !s.continues { // a resumed job gets its parameters from the checkpoint
+	if !s.stored { // a resumed job gets its parameters from the checkpoint
 		_, err := s.applyWarmStart(ctx, j)
-		if err != nil && (!j.IsStream() || s.restarts || !s.continueWarmStart(ctx, j)) {
+		if err != nil && (!j.IsStream() || s.Force || !s.continueWarmStart(ctx, j)) {
 			return nil, err
 		}
 	}
-	if j.Publishes() {
-		s.continues = j.Run.Checkpoint.Interval() > 0 && (s.continues || s.Resume || !s.Force)
+	if j.Run.KeepsVersions() {
 		return nil, nil
 	}
-	if !j.Run.KeepsVersions() {
-		if err := s.checkHasNoVersions(ctx); err != nil {
+	if err := s.checkHasNoVersions(ctx); err != nil {
+		return nil, err
+	}
+	s.found.output = outputStateOf(j.Output)
+	var report *artifact.Report
+	if s.Resume && !s.Force && s.found.output != modelToGo {
+		if s.found.output, report, err = s.compareOutput(ctx, j); err != nil {
 			return nil, err
 		}
 	}
-	if s.resumes() {
-		if finished, err := s.planResume(ctx); finished != nil || err != nil {
-			return finished, err
+	switch next, _ := s.found.decide(); {
+	case next == finished:
+		return s.finishedResult(report)
+	case next == resume && s.Resume:
+		if stored, err := s.jobOf(ctx, j.Output); err == nil { // there may be none
+			job.ResumeEncodings(j, stored)
 		}
+		s.keepEarlierRules(ctx, j)
 	}
-	// A resumed job keeps the --force of its first run. A stream replaces its own models, and rejects those of others.
-	s.replaces = s.replaces || s.continues && client.Replaces(j.Output) || j.IsStream()
 	return nil, nil
 }
 
 // upload sends the cluster the job's files, and the checkpoints that it may resume from.
 func (s *submission) upload(ctx context.Context) error {
 	err := s.cluster.prepare(ctx, s.job)
-	if err != nil || !s.continues || s.job.Uploads.Checkpoints == "" || s.cluster.uploads == nil {
+	if err != nil || !s.resumes() || s.job.Uploads.Checkpoints == "" || s.cluster.uploads == nil {
 		return err
 	}
 	s.sent, err = s.cluster.uploads.SendCheckpoints(ctx, s.job)

@@ -3,6 +3,7 @@ package runner
 import (
 	"context"
 	"path/filepath"
+	"time"
 
 	"parley/internal/artifact"
 	"parley/internal/job"
@@ -14,10 +15,22 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
+// send completes a request with the job's action, and submits the job. That gets a duration instead of a deadline,
+// since the coordinator's clock may differ from this one.
+func (s *submission) send(ctx context.Context, request *parleyv1.SubmitRequest) (*parleyv1.SubmitReply, error) {
+	next, _ := s.found.decide()
+	request.Resume = next == resume
+	request.Restart = next == restart
+	j := *s.job
+	if j.Run.TimeLimit != "" {
+		j.Spent = time.Since(s.began)
+	}
+	return s.cluster.SubmitAs(ctx, &j, request)
+}
+
 // submit submits the job and follows it. fresh says that its output did not exist before this request.
 func (s *submission) submit(ctx context.Context, fresh bool) (*Result, error) {
-	request := &parleyv1.SubmitRequest{Resume: s.continues, Restart: s.restarts, Copies: s.Cluster.exists()}
-	reply, err := s.cluster.SubmitAs(ctx, s.timedJob(), request)
+	reply, err := s.send(ctx, &parleyv1.SubmitRequest{Copies: s.Cluster.exists()})
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +51,7 @@ func (s *submission) submit(ctx context.Context, fresh bool) (*Result, error) {
 // submitDetached submits a job that nobody follows. A node with access to the output writes the results there.
 func (s *submission) submitDetached(ctx context.Context) (*Result, error) {
 	j, options := s.job, source.Options{Waits: s.storage.ReportBackoff}
-	claim, err := client.Claim(ctx, j.Output, s.replaces, options)
+	claim, err := client.Claim(ctx, j.Output, s.replaces(), options)
 	if err != nil && j.Publishes() {
 		return nil, exit.Usagef("output: %w", err)
 	} else if err != nil {
@@ -48,8 +61,7 @@ func (s *submission) submitDetached(ctx context.Context) (*Result, error) {
 	if s.output != nil { // the node that publishes the model takes the lock, and a short job may be done at once
 		s.output.Close()
 	}
-	request := &parleyv1.SubmitRequest{Resume: s.continues, Restart: s.restarts, Claim: claim}
-	reply, err := s.cluster.SubmitAs(ctx, s.timedJob(), request)
+	reply, err := s.send(ctx, &parleyv1.SubmitRequest{Claim: claim})
 	if err != nil {
 		if claim.GetFile() != "" {
 			client.Unclaim(ctx, j.Output, claim, options)
@@ -62,7 +74,7 @@ func (s *submission) submitDetached(ctx context.Context) (*Result, error) {
 		s.warnf("%s. Unless another node can write there, the results stay on the cluster; "+
 			"download them with parley job fetch %s DIR", why, reply.GetJob())
 	}
-	if _, err := artifact.Open(j.Output); err == nil && !s.replaces && !j.Publishes() {
+	if _, err := artifact.Open(j.Output); err == nil && !s.replaces() && !j.Publishes() {
 		s.warnf("%s already contains a finished model, which is kept: download the new one with parley job fetch %s "+
 			"DIR when the job is done, or use --force to overwrite it", j.Output, reply.GetJob())
 	}
@@ -95,7 +107,7 @@ func (s *submission) warnUnseen(reply *parleyv1.SubmitReply) {
 
 // warnResumable warns if a job that starts over could be resumed instead.
 func (s *submission) warnResumable() {
-	if _, err := artifact.Open(s.job.Output); err == nil || s.continues || s.job.Run.KeepsVersions() {
+	if _, err := artifact.Open(s.job.Output); err == nil || s.resumes() || s.job.Run.KeepsVersions() {
 		return
 	}
 	if found, _ := filepath.Glob(filepath.Join(job.DefaultCheckpoints(s.job.Output), "*",

@@ -46,16 +46,6 @@ func (r *run) withinLimit(ctx context.Context, j *job.Job, work string, step fun
 	return err
 }
 
-// timedJob returns the job to submit now. It has a duration instead of a deadline, since the coordinator's clock may
-// differ from this one.
-func (s *submission) timedJob() *job.Job {
-	j := *s.job
-	if j.Run.TimeLimit != "" {
-		j.Spent = time.Since(s.began)
-	}
-	return &j
-}
-
 // choiceLimit says when the choice of a model ends. Its steps are the calls of chooser.Train.
 type choiceLimit struct {
 	time    time.Duration // since the request began; 0 for none
@@ -72,7 +62,7 @@ func (c *chooser) limitChoice(ctx context.Context, j *job.Job) *choiceLimit {
 		limit.time = j.Run.Limit() / 3
 	}
 	// Checkpoints are of use only if the same job is chosen again.
-	if (c.Resume || c.Once != "") && (!c.Force || client.Replaces(j.Output)) {
+	if c.mayRepeat() && (!c.Force || client.Replaces(j.Output)) {
 		if earlier, err := c.jobOf(ctx, j.Output); err == nil {
 			return &choiceLimit{time: j.Run.Limit(), cut: cmp.Or(limit.cut, earlier.Run.GivenCut().Choice)}
 		}

@@ -14,7 +14,6 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/node/access"
-	"parley/node/client"
 	"parley/node/exit"
 	"parley/runner/survey"
 )
@@ -51,7 +50,7 @@ func (r *run) trainOnData(ctx context.Context, path string, overrides []string) 
 		r.warnf("--resume keeps the job that an earlier release has drafted, %s", access.ShortPath(file))
 		result, err = (&submission{run: r, job: j}).train(ctx)
 	} else {
-		redraft := (r.Resume || r.Once != "") && bytes.Contains(saved, []byte(redraftMark))
+		redraft := r.mayRepeat() && bytes.Contains(saved, []byte(redraftMark))
 		result, err = r.draftAndTrain(ctx, file, given, overrides, redraft)
 	}
 	if result != nil {
@@ -138,9 +137,8 @@ func (r *run) trainDraft(ctx context.Context, file string, j *draftedJob) (*Resu
 func (r *run) earlierDraft(ctx context.Context, file string, saved []byte, given *job.Job,
 	overrides []string) *job.Job {
 	text, _, _ := bytes.Cut(saved, []byte(draftMark))
-	_, unfinished := artifact.Open(given.Output)
-	startsOver := !r.Resume || r.Force && unfinished == nil && !client.Replaces(given.Output)
-	if startsOver || !bytes.Equal(saved, withChecksum(text)) {
+	next, _ := situation{force: r.Force, resume: r.Resume, output: outputStateOf(given.Output)}.decide()
+	if next != resume || !bytes.Equal(saved, withChecksum(text)) {
 		return nil
 	}
 	flags := []string{"output=" + strconv.Quote(given.Output),
