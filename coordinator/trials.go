@@ -12,7 +12,6 @@ package coordinator
 
 import (
 	"cmp"
-	"math"
 	"slices"
 
 	"parley/internal/artifact"
@@ -38,25 +37,9 @@ type trialSearch struct {
 	logged int
 }
 
-// step returns the state of the search after the given scores. From a skippedTrial on, all trials count as failed,
-// so the search ends with the best of the earlier ones.
+// step returns the state of the search after the given scores.
 func (t *trialSearch) step(scores []Score) choice.SearchStep {
-	values := buffer.Map(scores, func(x Score) float64 { return float64(x) })
-	cut := slices.Index(scores, skippedTrial)
-	if cut < 0 {
-		return t.searcher.Search(t.initialPlan, values)
-	}
-	const mostTrials = 1000 // far more than any search asks for
-	failures := slices.Repeat([]float64{math.Inf(1)}, mostTrials)
-	step := t.searcher.Search(t.initialPlan, slices.Concat(values[:cut], failures))
-	// The made-up failures must not be logged as candidates that were tried.
-	step.Tried = t.searcher.Search(t.initialPlan, values[:cut]).Tried
-	for i := range step.Decisions {
-		if d := &step.Decisions[i]; d.Key == "run.epochs" || d.Key == "model.l2" {
-			d.Why = "the best so far, when the search was cut short"
-		}
-	}
-	return step
+	return choice.Replay(t.searcher.Search, t.initialPlan, buffer.Map(scores, func(x Score) float64 { return float64(x) }))
 }
 
 // scores returns the validation scores so far: one for each trial of a search, or else one for each epoch under

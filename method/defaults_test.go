@@ -55,7 +55,7 @@ func TestManyWorkersKeepLargeBatches(t *testing.T) {
 	}
 	p := planOf(t, 20_000_000, 39, "model.kind=wide_deep")
 	j, _ := complete(p)
-	if r := (neural.Hooks{}).Search(p.For(j), nil).Job.Run; r.Workers != 32 || r.Batch != 256 {
+	if r := choice.Replay(neural.Hooks{}.Search, p.For(j), nil).Job.Run; r.Workers != 32 || r.Batch != 256 {
 		t.Errorf("wide_deep: %d workers with a batch of %d", r.Workers, r.Batch)
 	}
 }

@@ -88,7 +88,6 @@ func (c *chooser) trainAndValidate(ctx context.Context,
 	for _, t := range likely[:min(len(likely), c.earlyTrials(len(trials)))] {
 		expected = append(expected, c.fitOf(ctx, t))
 	}
-	c.pool.expect(expected)
 	done := func(i int) error {
 		j, err := fits[i].Job, fits[i].Err
 		switch {
@@ -107,7 +106,8 @@ func (c *chooser) trainAndValidate(ctx context.Context,
 		}
 		return ctx.Err()
 	}
-	return results, c.until(ctx, c.limit.time, func(ctx context.Context) error { return c.pool.train(ctx, fits, done) })
+	train := func(ctx context.Context) error { return c.pool.train(ctx, fits, expected, done) }
+	return results, c.until(ctx, c.limit.time, train)
 }
 
 // earlyTrials returns how many likely trials may start beside some needed ones. In this process a wrong guess takes

@@ -68,7 +68,7 @@ func (s *submission) crossValidate(ctx context.Context) (err error) {
 	}
 	defer pool.close()
 	pool.keepsModels = !s.job.Model.About().RunsCode
-	return pool.train(ctx, fits, func(fold int) error {
+	return pool.train(ctx, fits, nil, func(fold int) error {
 		switch err := s.addFold(ctx, fits[fold]); {
 		case ctx.Err() != nil:
 			err = fmt.Errorf("interrupted after %d of %d folds: nothing was saved", fold, s.Folds)

@@ -114,9 +114,12 @@ func (p *trialPool) expect(fits []*tune.FoldRun) {
 	p.expected = fits
 }
 
-// train trains fits as a tune.TrainFunc does. On a cluster, further trials start while done runs, which is then in
-// another goroutine.
-func (p *trialPool) train(ctx context.Context, fits []*tune.FoldRun, done func(i int) error) error {
+// train is the tune.TrainFunc of all searches. It expects the likely fits, unless that is nil. On a cluster, further
+// trials start while done runs, which is then in another goroutine.
+func (p *trialPool) train(ctx context.Context, fits, likely []*tune.FoldRun, done func(i int) error) error {
+	if likely != nil {
+		p.expect(likely)
+	}
 	isNeeded := func(f *tune.FoldRun) bool { return slices.Contains(fits, f) }
 	p.expected = slices.DeleteFunc(slices.Clone(p.expected), isNeeded)
 	for i, f := range fits {

@@ -71,7 +71,7 @@ func TestTrialsRunSideBySideWithTheSameResults(t *testing.T) {
 		pool.room.alone = alone
 		fits := []*tune.FoldRun{f.fit("model.l2=1"), f.fit("data.label=absent"), f.fit("model.l2=2"),
 			{Err: errors.New("left out")}, f.fit("model.l2=3")}
-		f.must(pool.train(t.Context(), fits, func(i int) error {
+		f.must(pool.train(t.Context(), fits, nil, func(i int) error {
 			f.equal("the order", i, len(all))
 			if fit := fits[i]; fit.Err != nil {
 				f.equal("the failure is repeatable", tune.IsRepeatable(fit.Err), i == 1)
@@ -98,7 +98,7 @@ func TestTrialsDoNotWaitForTheSlowest(t *testing.T) {
 	pool, cl := f.usePool()
 	fits := []*tune.FoldRun{f.fit(), f.endless(), f.fit("model.l2=2"), f.fit("model.l2=3")}
 	last, enough := pool.trialsOf(fits)[3], errors.New("enough")
-	f.equal("the error", pool.train(t.Context(), fits, func(int) error {
+	f.equal("the error", pool.train(t.Context(), fits, nil, func(int) error {
 		select {
 		case <-last.ended:
 		case <-time.After(time.Minute):
@@ -116,11 +116,11 @@ func TestExpectedTrialsRunEarlyAndOnlyOnce(t *testing.T) {
 	early, needless, ignore := f.fit("model.l2=2"), f.endless(), func(int) error { return nil }
 	pool.expect([]*tune.FoldRun{early, needless})
 	trials := pool.trialsOf(pool.expected)
-	f.must(pool.train(t.Context(), []*tune.FoldRun{f.fit()}, ignore))
+	f.must(pool.train(t.Context(), []*tune.FoldRun{f.fit()}, nil, ignore))
 	f.equal("it has started", trials[0].isStarted(), true)
-	f.must(pool.train(t.Context(), []*tune.FoldRun{early}, ignore))
+	f.must(pool.train(t.Context(), []*tune.FoldRun{early}, nil, ignore))
 	f.equal("its result is used", early.Report == trials[0].result.Report && early.Report != nil, true)
-	f.must(pool.train(t.Context(), []*tune.FoldRun{f.fit()}, ignore))
+	f.must(pool.train(t.Context(), []*tune.FoldRun{f.fit()}, nil, ignore))
 	pool.expect(nil)
 	pool.running.Wait()
 	f.equal("the other is stopped", errors.Is(trials[1].result.Err, errAbandoned), true)
@@ -140,7 +140,7 @@ func TestExpectedTrialRunsEarlyInAProcessWithRoom(t *testing.T) {
 		pool.room.cores, pool.room.memory = c.cores, c.memory
 		pool.expect([]*tune.FoldRun{f.fit("model.l2=2")})
 		expected := pool.trialsOf(pool.expected)[0]
-		f.must(pool.train(t.Context(), []*tune.FoldRun{f.fit()}, func(int) error { return nil }))
+		f.must(pool.train(t.Context(), []*tune.FoldRun{f.fit()}, nil, func(int) error { return nil }))
 		f.equal("it has started", expected.isStarted(), c.early)
 		pool.disconnect()
 	}
@@ -172,7 +172,7 @@ func TestTrialThatFailsOnAPartIsRepeatedAlone(t *testing.T) {
 	failed.stop, failed.shared, failed.result.Err = func(error) {}, true, param.Errorf(param.Full, "out of memory")
 	close(failed.ended)
 	last := pool.trialsOf(fits)[2]
-	f.must(pool.train(t.Context(), fits, func(i int) error { return fits[i].Err }))
+	f.must(pool.train(t.Context(), fits, nil, func(i int) error { return fits[i].Err }))
 	f.equal("the trainers of the next trial", last.trainers, 2)
 }
 
@@ -186,7 +186,7 @@ func TestTrialsDivideTheFreeNodes(t *testing.T) {
 		pool.narrow = c.narrow
 		fits := []*tune.FoldRun{f.fit(), f.fit()}[:c.trials]
 		first := pool.trialsOf(fits)[0]
-		f.must(pool.train(t.Context(), fits, func(i int) error { return fits[i].Err }))
+		f.must(pool.train(t.Context(), fits, nil, func(i int) error { return fits[i].Err }))
 		f.equal(fmt.Sprint("the trainers of ", c), first.trainers, c.want)
 	}
 }

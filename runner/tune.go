@@ -103,13 +103,7 @@ func (r *tuning) search(ctx context.Context, t *tune.Tuner, onTrial func(*tune.T
 		return err
 	}
 	defer pool.disconnect()
-	train := func(ctx context.Context, fits, later []*tune.FoldRun, done func(int) error) error {
-		if later != nil {
-			pool.expect(later)
-		}
-		return pool.train(ctx, fits, done)
-	}
-	return t.Run(ctx, train, func(trial *tune.Trial) { onTrial(t, trial) })
+	return t.Run(ctx, pool.train, func(trial *tune.Trial) { onTrial(t, trial) })
 }
 
 // checkOut completes and validates --out. The best job must be in the directory of the job file, because the

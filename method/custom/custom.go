@@ -42,8 +42,8 @@ func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
 }
 
 // Search implements choice.Searcher.
-func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
-	return neural.SearchEpochs(p, scores)
+func (Hooks) Search(p *plan.Plan, t *choice.Trials) (*job.Job, []choice.Decision) {
+	return neural.SearchEpochs(p, t)
 }
 
 // SavedAs implements choice.Searcher. It is never called, since no linear model can stand in for the user's.

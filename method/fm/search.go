@@ -1,7 +1,6 @@
 package fm
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -55,14 +54,12 @@ func needsTrials(j *job.Job, p *plan.Plan, x *choice.Problem) bool {
 	return longAndSparse && large && p.Keys <= choice.MaxEmbeddedKeys
 }
 
-// factorSearch runs the decision procedure from the start, with the scores of the trials that have finished. The first
-// trial without a score is the one to run next.
+// factorSearch is the state of one replay of the search.
 type factorSearch struct {
-	choice.SearchStep // Job is set to the first trial that has no score yet
-	plan              *plan.Plan
-	problem           *choice.Problem
-	scores            []float64 // the scores that the procedure has not consumed yet
-	linear            float64   // the result of linearLoss; 0 before its first call
+	plan    *plan.Plan
+	problem *choice.Problem
+	trials  *choice.Trials
+	linear  float64 // the result of linearLoss; 0 before its first call
 }
 
 // Offer implements warmstart.Offerer. Only the verdict that factors are useless saves work, since stagewise and gibbs
@@ -76,17 +73,8 @@ func (Hooks) Offer(earlier *warmstart.EarlierJob, j *job.Job) (o warmstart.Offer
 }
 
 // Search implements choice.Searcher.
-func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
-	s := &factorSearch{plan: p, problem: choice.NewProblem(p), scores: scores}
-	final, decisions := s.choose()
-	if s.Job == nil {
-		s.Job, s.Decisions = final, decisions
-	}
-	return s.SearchStep
-}
-
-// choose returns the final job, which trains on all rows. The result is meaningful only if no trial is pending.
-func (s *factorSearch) choose() (*job.Job, []choice.Decision) {
+func (Hooks) Search(p *plan.Plan, t *choice.Trials) (*job.Job, []choice.Decision) {
+	s := &factorSearch{plan: p, problem: choice.NewProblem(p), trials: t}
 	if searched := s.plan.Reuse().Searched(); searched != nil && searched.Linear {
 		j, more := linearTwin(s.plan, nil)
 		return j, append([]choice.Decision{choice.Reuse("model", "linear", searched)}, more...)
@@ -175,13 +163,8 @@ func (s *factorSearch) adagradSuffices(without, with float64) bool {
 // score returns the validation loss of a trial. It is NaN, which fails every comparison, if the trial has diverged
 // or is still to run.
 func (s *factorSearch) score(name string, trial *job.Job) float64 {
-	if len(s.scores) == 0 {
-		s.Job = cmp.Or(s.Job, trial)
-		return math.NaN()
-	}
-	loss := s.scores[0]
-	s.scores = s.scores[1:]
-	s.Tried = append(s.Tried, fmt.Sprintf("%s: summed validation loss %.6g", name, loss))
+	loss := s.trials.Score(func() *job.Job { return trial })
+	s.trials.Log(fmt.Sprintf("%s: summed validation loss %.6g", name, loss))
 	if math.IsInf(loss, 0) {
 		return math.NaN()
 	}

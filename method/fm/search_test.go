@@ -7,6 +7,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
 	"parley/internal/rows/batch"
 )
 
@@ -68,7 +69,7 @@ func TestSearch(t *testing.T) {
 			t.Fatalf("%s: no search", c.name)
 		}
 		for n := range len(c.scores) + 1 {
-			j, over := Hooks{}.Search(p, c.scores[:n]).Job, n == len(c.scores)
+			j, over := choice.Replay(Hooks{}.Search, p, c.scores[:n]).Job, n == len(c.scores)
 			_, err := job.Decode(j.Canonical())
 			if err != nil || j.Search != nil || over != (j.Run.Validation == nil) || over && j.Optimizer.Kind != c.want {
 				t.Errorf("%s, after %d trials: %v\n%s", c.name, n, err, j.Canonical())

@@ -14,7 +14,7 @@ import (
 func lastJob(t *testing.T, p *plan.Plan, network, linear float64) *job.Job {
 	t.Helper()
 	for scores := []float64{}; len(scores) < 100; {
-		j := (Hooks{}).Search(p, scores).Job
+		j := choice.Replay(Hooks{}.Search, p, scores).Job
 		if err := j.Validate(); err != nil {
 			t.Fatalf("%+v: %v", j, err)
 		}

@@ -3,6 +3,7 @@ package neural
 import (
 	"math"
 
+	"parley/internal/job"
 	"parley/internal/plan"
 	"parley/internal/plan/choice"
 )
@@ -10,26 +11,23 @@ import (
 // SearchEpochs is Hooks.Search for a user's own model, of which it chooses only the epochs. No penalty keeps such a
 // model from overfitting, so the search also goes below its first trial. Nor is one epoch known to be enough for any
 // number of rows, as it is for Parley's own networks.
-func SearchEpochs(p *plan.Plan, scores []float64) choice.SearchStep {
-	s := newSearch(p, scores)
+func SearchEpochs(p *plan.Plan, t *choice.Trials) (*job.Job, []choice.Decision) {
+	s := newSearch(p, t)
 	first := candidate{epochs: (firstSteps + s.steps() - 1) / s.steps()}
 	if s.job.Model.Init != "" { // a warm start has little left to learn
 		first.epochs = 1
 	}
 	if s.rows < leastSearched {
-		return choice.SearchStep{Job: s.with(first), Decisions: s.untried(first)}
+		return s.with(first), s.untried(first)
 	}
-	if step, ok := s.reuse(p, nil); ok {
-		return step
+	if j, decisions := s.reuse(p, nil); j != nil {
+		return j, decisions
 	}
 	best := s.bestEpochs(s.try(first))
 	if best.epochs == first.epochs {
 		best = s.fewerEpochs(best)
 	}
-	if s.next != nil {
-		return choice.SearchStep{Job: s.next, Tried: s.tried}
-	}
-	return choice.SearchStep{Job: s.with(best), Tried: s.tried, Decisions: s.found(best)}
+	return s.with(best), s.found(best)
 }
 
 // fewerEpochs halves the epochs until the validation loss stops falling.

@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
 )
 
 // TestSearchEpochs: the search ends within a factor of 2 of the best epochs, on either side of its first trial.
@@ -21,10 +22,10 @@ func TestSearchEpochs(t *testing.T) {
 	for _, offset := range []float64{0, -10} { // a user's loss may be negative
 		for _, best := range []float64{1, 3, 15, 100} {
 			var scores []float64
-			step := SearchEpochs(p, nil)
+			step := choice.Replay(SearchEpochs, p, nil)
 			for step.Job.Run.Validation != nil {
 				scores = append(scores, offset+1+math.Abs(math.Log2(float64(step.Job.Run.Epochs)/best)))
-				step = SearchEpochs(p, scores)
+				step = choice.Replay(SearchEpochs, p, scores)
 			}
 			got := float64(step.Job.Run.Epochs)
 			if got <= best/2 || got >= 2*best || len(scores) > 7 || step.Job.Model.L2 != j.Model.L2 {

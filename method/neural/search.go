@@ -12,10 +12,9 @@ import (
 	"parley/internal/plan/choice"
 )
 
-// Search implements choice.Searcher. Each call replays the search from its start with the scores of the finished
-// trials, and returns the first trial that has no score yet, or else the final job.
-func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
-	s := newSearch(p, scores)
+// Search implements choice.Searcher.
+func (Hooks) Search(p *plan.Plan, t *choice.Trials) (*job.Job, []choice.Decision) {
+	s := newSearch(p, t)
 	s.hasText = p.Train.Text(p.Job) != nil
 	decisions := s.setSteps()
 	if s.rows > kind.FewNetworkRows {
@@ -33,10 +32,10 @@ func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
 		if s.job.Model.Init != "" {
 			best.epochs = 1
 		}
-		return choice.SearchStep{Job: s.with(best), Decisions: append(decisions, s.untried(best)...)}
+		return s.with(best), append(decisions, s.untried(best)...)
 	}
-	if step, ok := s.reuse(p, decisions); ok {
-		return step
+	if j, all := s.reuse(p, decisions); j != nil {
+		return j, all
 	}
 	best = s.try(best)
 	if s.open.L2 {
@@ -49,14 +48,10 @@ func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
 			best = once
 		}
 	}
-	linear, why := s.againstBaseline(p, best)
-	switch {
-	case s.next != nil:
-		return choice.SearchStep{Job: s.next, Tried: s.tried}
-	case linear != nil:
-		return choice.SearchStep{Job: linear, Tried: s.tried, Decisions: why}
+	if linear, why := s.againstBaseline(p, best); linear != nil {
+		return linear, why
 	}
-	return choice.SearchStep{Job: s.with(best), Tried: s.tried, Decisions: append(decisions, s.found(best)...)}
+	return s.with(best), append(decisions, s.found(best)...)
 }
 
 const (
@@ -87,23 +82,21 @@ type networkSearch struct {
 	rows   int64
 	keys   param.Key
 	split  *plan.Folds // the folds of data.split, or nil
-	scores []float64   // the scores that the replay has not consumed yet
-	next   *job.Job    // the first trial without a score
-	tried  []string
+	trials *choice.Trials
 
 	hasText    bool
 	fixedFolds bool  // the data determines each row's fold
 	singleRows int64 // the number of rows after expanding counted rows
 }
 
-func newSearch(p *plan.Plan, scores []float64) *networkSearch {
+func newSearch(p *plan.Plan, t *choice.Trials) *networkSearch {
 	s := &networkSearch{
 		job:        *p.Job,
 		open:       *p.Job.Search,
 		rows:       p.TrainRows,
 		keys:       p.Keys,
 		split:      p.Train.Folds,
-		scores:     scores,
+		trials:     t,
 		fixedFolds: p.Train.HasFolds(),
 	}
 	s.job.Search = nil
@@ -228,18 +221,11 @@ func (s *networkSearch) try(c candidate) candidate {
 	return c
 }
 
-// score returns a model's validation loss, summed over its folds, or +Inf if a trial is pending or has diverged. The
-// first pending trial becomes s.next.
+// score returns a model's validation loss, summed over its folds, or +Inf if a trial is pending or has diverged.
 func (s *networkSearch) score(name string, trial func(*job.TrialFold) *job.Job) (loss float64) {
 	folds, scored := s.folds()
 	for fold := range scored {
-		if len(s.scores) == 0 {
-			if s.next == nil {
-				s.next = trial(&job.TrialFold{Folds: folds, Fold: fold})
-			}
-			return math.Inf(1)
-		}
-		loss, s.scores = loss+s.scores[0], s.scores[1:]
+		loss += s.trials.Score(func() *job.Job { return trial(&job.TrialFold{Folds: folds, Fold: fold}) })
 	}
 	if !linalg.FiniteScalar(loss) {
 		loss = math.Inf(1)
@@ -248,7 +234,7 @@ func (s *networkSearch) score(name string, trial func(*job.TrialFold) *job.Job) 
 	if l := s.job.Model.RowLoss(); l.IsLeastSquares() && l.Formula == nil {
 		unit = " (half the MSE)"
 	}
-	s.tried = append(s.tried, fmt.Sprintf("%s: validation loss %.5g%s", name, loss/s.validationRows(), unit))
+	s.trials.Log(fmt.Sprintf("%s: validation loss %.5g%s", name, loss/s.validationRows(), unit))
 	return loss
 }
 

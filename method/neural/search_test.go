@@ -7,6 +7,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
 )
 
 // labelled returns a manifest whose labels count up from first, with so many rows each.
@@ -75,7 +76,7 @@ func searched(t *testing.T, loss func(penalty, epochs float64) float64, override
 	m := labelled(0, 10_000, 10_000)
 	p := plan.New(shaped(t, m, overrides...), m)
 	for scores := []float64{}; len(scores) < 30; {
-		j := (Hooks{}).Search(p, scores).Job
+		j := choice.Replay(Hooks{}.Search, p, scores).Job
 		if err := j.Validate(); err != nil || j.Search != nil {
 			t.Fatalf("%+v: %v", j, err)
 		}

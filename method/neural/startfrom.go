@@ -35,24 +35,24 @@ func (Hooks) Offer(earlier *warmstart.EarlierJob, j *job.Job) (o warmstart.Offer
 	return o
 }
 
-// reuse returns the final job if an earlier search has found all that this one would. decisions are those of setSteps.
-func (s *networkSearch) reuse(p *plan.Plan, decisions []choice.Decision) (step choice.SearchStep, ok bool) {
+// reuse returns the final job if an earlier search has found all that this one would, and otherwise nil. decisions are
+// those of setSteps.
+func (s *networkSearch) reuse(p *plan.Plan, decisions []choice.Decision) (*job.Job, []choice.Decision) {
 	searched := p.Reuse().Searched()
 	switch {
 	case searched == nil:
-		return step, false
+		return nil, nil
 	case searched.Linear && s.open.Baseline && s.keys <= choice.MaxEmbeddedKeys:
-		step.Job, decisions = choice.Baseline(p, nil)
-		step.Decisions = append([]choice.Decision{choice.Reuse("model", "linear", searched)}, decisions...)
-		return step, true
+		j, ofLinear := choice.Baseline(p, nil)
+		return j, append([]choice.Decision{choice.Reuse("model", "linear", searched)}, ofLinear...)
 	case searched.Epochs == 0 || s.open.L2 && searched.L2 == 0:
-		return step, false
+		return nil, nil
 	}
-	step.Job = s.with(candidate{epochs: searched.Epochs})
-	step.Decisions = append(decisions, choice.Reuse("run.epochs", searched.Epochs, searched))
+	j := s.with(candidate{epochs: searched.Epochs})
+	decisions = append(decisions, choice.Reuse("run.epochs", searched.Epochs, searched))
 	if s.open.L2 {
-		step.Job.Model.L2 = choice.ScaledL2(searched, p)
-		step.Decisions = append(step.Decisions, choice.Reuse("model.l2", step.Job.Model.L2, searched))
+		j.Model.L2 = choice.ScaledL2(searched, p)
+		decisions = append(decisions, choice.Reuse("model.l2", j.Model.L2, searched))
 	}
-	return step, true
+	return j, decisions
 }

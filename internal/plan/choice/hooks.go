@@ -37,15 +37,6 @@ type RangeLimiter interface {
 	MostRanges(p *plan.Plan) int
 }
 
-// Searcher is the hook of a kind that tunes its settings by trial runs (job.Search).
-type Searcher interface {
-	// Search returns the next step, given the scores of the trials so far. It keeps no state, so the scores are
-	// all that a checkpoint has to store.
-	Search(p *plan.Plan, scores []float64) SearchStep
-	// SavedAs returns the job that describes the saved model, if the search has chosen a linear model.
-	SavedAs(p *plan.Plan, linear *job.Job) *job.Job
-}
-
 // MaxEmbeddedKeys bounds the parameters of a model that is built from its linear Baseline, when a search has chosen
 // that. A network is whole in one node's memory while it is saved.
 const MaxEmbeddedKeys = 1 << 26
@@ -66,17 +57,6 @@ func LinearModel(m *job.Model) job.Model {
 		linear.Loss = m.Loss
 	}
 	return linear
-}
-
-// SearchStep is how far the search of a job has come (job.Search).
-type SearchStep struct {
-	// Job is what to train next. With Run.Validation it is a trial, whose score is the summed loss of
-	// its validation rows. Without, the search is over, and it is the job that trains on all rows.
-	Job *job.Job
-	// Tried describes each candidate whose trials are complete, with its loss.
-	Tried []string
-	// Decisions are those of a search that is over.
-	Decisions []Decision
 }
 
 // Sample is what a kind's Prepare hook gets, on the trainer that has sampled the training rows.
