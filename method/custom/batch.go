@@ -117,18 +117,9 @@ func (b *modelBatch) renumberIDs(e *usermodel.Encoding) {
 	}
 }
 
-// request returns a request for the batch, which still lacks its tables and tensors.
-func (b *modelBatch) request(e *usermodel.Encoding, task modelprocess.Task, seed uint64) *modelprocess.Request {
-	r := &modelprocess.Request{Task: task, Rows: b.rows, Seed: seed, Inputs: b.inputs}
-	if task == modelprocess.Outputs {
-		r.Inputs = nil
-		for i, in := range b.inputs {
-			if !e.Inputs[i].LossOnly && !b.absent[i] {
-				r.Inputs = append(r.Inputs, in)
-			}
-		}
-	}
-	return r
+// request returns a request for the loss or the gradients of the batch, which still lacks its tables and tensors.
+func (b *modelBatch) request(task modelprocess.Task, seed uint64) *modelprocess.Request {
+	return &modelprocess.Request{Task: task, Rows: b.rows, Seed: seed, Inputs: b.inputs}
 }
 
 // withMissingNumbers returns the inputs that have NaN in the batch.

@@ -127,7 +127,7 @@ func (l *Learner) Gradients(ctx context.Context, servers trainer.ServerClient, b
 		return 0, err
 	}
 	ready := b.Ready.(*modelBatch)
-	request := ready.request(l.module.Encoding, modelprocess.Gradients, b.Seed)
+	request := ready.request(modelprocess.Gradients, b.Seed)
 	var result modelprocess.Result
 	var dense, denseChange []float32
 	request.Tables, dense = l.keys.splitTables(state, ready)
@@ -314,7 +314,7 @@ func (l *Learner) pullTables(ctx context.Context, servers trainer.ServerClient, 
 func (l *Learner) evaluate(ctx context.Context, servers trainer.ServerClient, set *tensorSet,
 	b *batch.Block) (result modelprocess.Result, err error) {
 	ready := b.Ready.(*modelBatch)
-	request := ready.request(l.module.Encoding, modelprocess.Loss, b.Seed)
+	request := ready.request(modelprocess.Loss, b.Seed)
 	if request.Tables, err = l.pullTables(ctx, servers, ready); err != nil {
 		return result, err
 	}
@@ -323,7 +323,7 @@ func (l *Learner) evaluate(ctx context.Context, servers trainer.ServerClient, se
 		if err != nil || len(l.plan.Job.Model.Targets) == 0 {
 			return err
 		}
-		predicting := ready.request(l.module.Encoding, modelprocess.Outputs, b.Seed)
+		predicting := ready.call(l.module.Encoding, l.module.Forward(), b.Seed)
 		predicting.Tables = request.Tables
 		return has.computeWith(ctx, p, set, predicting, &result)
 	})

@@ -19,8 +19,8 @@ import (
 )
 
 // call returns a request for the outputs of a method, which still lacks its tables and tensors.
-func (b *modelBatch) call(e *usermodel.Encoding, m *usermodel.Method) *modelprocess.Request {
-	r := &modelprocess.Request{Task: modelprocess.Outputs, Method: m.Name, Rows: b.rows, Seed: predictionSeed}
+func (b *modelBatch) call(e *usermodel.Encoding, m *usermodel.Method, seed uint64) *modelprocess.Request {
+	r := &modelprocess.Request{Task: modelprocess.Outputs, Method: m.Name, Rows: b.rows, Seed: seed}
 	for i, in := range b.inputs {
 		if m.Reads(e.Inputs[i].Name) && !b.absent[i] {
 			r.Inputs = append(r.Inputs, in)
@@ -157,7 +157,7 @@ func (s *Saved) requestFor(m *usermodel.Method, words []float32,
 	starts []uint32) (*modelprocess.Request, []bool, error) {
 	var b modelBatch
 	b.set(s.module.Encoding, words, starts)
-	request := b.call(s.module.Encoding, m)
+	request := b.call(s.module.Encoding, m, predictionSeed)
 	return request, b.absent, s.readTables(request, &b)
 }
 

@@ -80,7 +80,7 @@ func (p *probeBatch) initialRows(b *modelBatch) [][]float32 {
 
 // gradients computes a batch in training mode. The result has memory of its own.
 func (p *probeBatch) gradients(ctx context.Context, process *modelprocess.Process, b *modelBatch, tables [][]float32) (*modelprocess.Result, error) {
-	request := b.request(p.module.Encoding, modelprocess.Gradients, probeSeed)
+	request := b.request(modelprocess.Gradients, probeSeed)
 	request.Tables = tables
 	result := p.keys.newResult(tables)
 	return result, process.Compute(ctx, request, result)
@@ -88,7 +88,7 @@ func (p *probeBatch) gradients(ctx context.Context, process *modelprocess.Proces
 
 // outputs computes the outputs of a batch.
 func (p *probeBatch) outputs(ctx context.Context, process *modelprocess.Process, b *modelBatch, tables [][]float32) ([]modelprocess.Output, error) {
-	request := b.request(p.module.Encoding, modelprocess.Outputs, probeSeed)
+	request := b.call(p.module.Encoding, p.module.Forward(), probeSeed)
 	request.Tables = tables
 	var result modelprocess.Result
 	err := process.Compute(ctx, request, &result)
@@ -156,7 +156,7 @@ func (p *probeBatch) inspect(ctx context.Context, process *modelprocess.Process,
 	if j.Model.Torch == "" || isEarlier(j) {
 		return nil
 	}
-	request := p.batch.request(p.module.Encoding, modelprocess.Gradients, probeSeed)
+	request := p.batch.request(modelprocess.Gradients, probeSeed)
 	request.Tables = p.tables
 	of := message.Inspection{Single: j.StepsOnWorker(), Penalizes: j.Model.WeightDecay > 0 || j.Model.L2 > 0,
 		Targets: map[string]string{}}
@@ -216,7 +216,7 @@ func (p *probeBatch) sumsItsLoss(ctx context.Context, process *modelprocess.Proc
 	for _, starts := range [][]uint32{some, slices.Repeat(some, copies)} {
 		var b modelBatch
 		b.set(p.module.Encoding, p.rows.Values, starts)
-		request := b.request(p.module.Encoding, modelprocess.Loss, probeSeed)
+		request := b.request(modelprocess.Loss, probeSeed)
 		request.Tables = p.initialRows(&b)
 		var result modelprocess.Result
 		err := process.Compute(ctx, request, &result)

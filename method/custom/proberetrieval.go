@@ -109,7 +109,7 @@ func (p *probeBatch) methodBatch(ctx context.Context, process *modelprocess.Proc
 	return func(m *usermodel.Method, words []float32, starts []uint32) ([]modelprocess.Output, error) {
 		var b modelBatch
 		b.set(p.module.Encoding, words, starts)
-		request := b.call(p.module.Encoding, m)
+		request := b.call(p.module.Encoding, m, predictionSeed)
 		request.Tables = p.initialRows(&b)
 		var result modelprocess.Result
 		err := process.Compute(ctx, request, &result)

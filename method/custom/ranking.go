@@ -71,7 +71,7 @@ func (l *Learner) methodBatch(ctx context.Context, servers trainer.ServerClient,
 		if err != nil {
 			return nil, err
 		}
-		request := b.call(l.module.Encoding, m)
+		request := b.call(l.module.Encoding, m, predictionSeed)
 		request.Tables = tables
 		var result modelprocess.Result
 		err = l.use(ctx, func(p *modelprocess.Process, has *processState) error {

@@ -196,7 +196,7 @@ func (s *Saved) Loss(ctx context.Context, rows *batch.CSR, seed uint64) (loss Ba
 	}
 	b := new(modelBatch)
 	b.set(s.module.Encoding, rows.Values, startsOf(rows, good))
-	request := b.request(s.module.Encoding, modelprocess.Loss, seed)
+	request := b.request(modelprocess.Loss, seed)
 	if err := s.readTables(request, b); err != nil {
 		return loss, err
 	}
