@@ -295,7 +295,7 @@ func (s *Schema) keyValues(f *location.File) []string {
 // zeroBased reports whether the first column has the id 0 in the text of the rows. The manifest may have that from a
 // model or from the training data, but the formats that give positions instead of ids count from 1 in any case.
 func (s *Schema) zeroBased(m *plan.Manifest) bool {
-	return m.ZeroBased && !slices.Contains([]string{job.MatrixMarket, job.NPZ, "uci-bow", "idx"}, s.listing.format.Name)
+	return m.ZeroBased && !s.listing.format.Converted
 }
 
 // maxTableColumns bounds plan.Manifest.TableColumns, which would otherwise double the names of a wide table.

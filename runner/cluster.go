@@ -113,7 +113,7 @@ func (r *run) embed(j *job.Job) (e *node.Embedded, stop func(), err error) {
 	if e, err = node.NewEmbedded(max(1, r.Embedded.Servers), trainers, node.Version, blocks, logger); err != nil {
 		return nil, nil, err
 	}
-	if !strings.Contains(j.Output, "://") && j.Run.Publish == nil { // other results are first collected in TMPDIR
+	if !strings.Contains(j.Output, "://") && !j.Run.KeepsVersions() { // other results are first collected in TMPDIR
 		e.SaveNear(j.Output)
 	}
 	if r.Embedded.Inject != nil {

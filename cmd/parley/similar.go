@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/datashard/format"
+	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/report/display"
 	"parley/internal/report/explain"
@@ -334,7 +335,7 @@ func queryVector(m *predict.Model, query string) ([]float64, error) {
 	}
 	var scores predict.Scores
 	m.Score(&scores, features, false)
-	if len(features.Columns) == 0 || !slices.ContainsFunc(scores.Vectors, func(x float64) bool { return x != 0 }) {
+	if len(features.Columns) == 0 || linalg.IsZero(scores.Vectors) {
 		return nil, exit.Usagef("the query has no terms in the model's vocabulary: use other words")
 	}
 	return scores.Vectors, nil

@@ -2,7 +2,7 @@
 
 import traceback
 from dataclasses import KW_ONLY, dataclass
-from typing import Any
+from typing import Any, Self
 
 import numpy as np
 import pyarrow as pa
@@ -40,7 +40,7 @@ class ALS(Estimator):
     item: str = "item"
     weight: str | None = None
 
-    def fit(self, X: Any, y: Any = None) -> ALS:
+    def fit(self, X: Any, y: Any = None) -> Self:
         """Learn from a table or path with a row for each event, or a sparse matrix of users by items.
 
         `y` is ignored.

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Self
 
 import numpy as np
 from numpy.typing import NDArray
@@ -55,7 +55,7 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
         eval_set: Any = None,
         eval_metric: str | Sequence[str] | None = None,
         eval_sample_weight: Any = None,
-    ) -> Classifier:
+    ) -> Self:
         """Train on a matrix, a table, documents or a path.
 
         `y` and `sample_weight` have one value per row, or name columns of X.

@@ -3,7 +3,7 @@
 import os
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Self
 
 import numpy as np
 from numpy.typing import NDArray
@@ -39,7 +39,7 @@ class Ranker(Supervised):
         eval_metric: str | Sequence[str] | None = None,
         eval_sample_weight: Any = None,
         eval_group: Any = None,
-    ) -> Ranker:
+    ) -> Self:
         """Train on a matrix, a table or a path. `y` has the relevance grades, from 0 to 30.
 
         `group` names a column of X, or has the id of each row's group, or the sizes of consecutive groups as in

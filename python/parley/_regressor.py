@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import KW_ONLY, dataclass
-from typing import Any
+from typing import Any, Self
 
 import numpy as np
 from numpy.typing import NDArray
@@ -47,7 +47,7 @@ class Regressor(RegressorMixin, Supervised):  # type: ignore[misc]
         eval_set: Any = None,
         eval_metric: str | Sequence[str] | None = None,
         eval_sample_weight: Any = None,
-    ) -> Regressor:
+    ) -> Self:
         """Train on a matrix, a table, documents or a path.
 
         `y` and `sample_weight` have one value per row, or name columns of X.

@@ -251,7 +251,7 @@ class LSI(TopicModel):
             if self.center and isinstance(rows, np.ndarray):
                 warn_of_rounding(rows)
 
-    def partial_fit(self, X: Any, y: Any = None) -> LSI:
+    def partial_fit(self, X: Any, y: Any = None) -> Self:
         """Update the topics with new rows, without forgetting the earlier ones. The first call is `fit`."""
         X = _repeatable(X)
         earlier = self._known_variance() if self.center and self.__sklearn_is_fitted__() else None

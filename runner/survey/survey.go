@@ -8,6 +8,7 @@ import (
 
 	"parley/datashard"
 	"parley/datashard/excerpt"
+	"parley/datashard/format"
 	"parley/datashard/format/vectorcell"
 	"parley/internal/feature/fitting"
 	"parley/internal/feature/profile"
@@ -242,8 +243,7 @@ func open(source datashard.Source,
 	asTable := bare
 	asTable.Spec = source.Spec
 	asTable.Fitted, asTable.ShowTypes, asTable.GivenRead = &datashard.FittedInput{}, true, source.GivenRead
-	switch source.Format {
-	case "libsvm", "vw", "uci-bow", job.MatrixMarket, job.NPZ, "idx":
+	if f := format.Named(source.Format); f != nil && f.Sparse {
 		return with(bare)
 	}
 	d, err := with(asTable)
