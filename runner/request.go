@@ -46,7 +46,7 @@ type Draft struct {
 	AllRows            bool // draft from all rows, even of large data
 }
 
-// mayRepeat reports whether the request may be a repetition of an interrupted one, whose job it then has to draft again.
+// mayRepeat reports whether the request may repeat an interrupted one, whose job it then has to draft again.
 func (r Request) mayRepeat() bool { return r.Resume || r.Once != "" }
 
 // allOverrides returns the overrides that Output, Test, Encoding, TimeLimit and Ignore stand for, and then the others.
