@@ -12,11 +12,10 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
-	"parley/internal/plan"
+	"parley/internal/report/display"
 	"parley/node/access"
 	"parley/node/exit"
 	"parley/predict/export"
-	"parley/predict/export/onnx"
 	"parley/predict/export/sql"
 	"parley/predict/scoring"
 )
@@ -59,33 +58,49 @@ not support this kind of model.`,
 		if to == "" || out == "" && (to != "sql" || asJSON) {
 			return exit.Usagef("give --to FORMAT (%s) and --out FILE", formats)
 		}
-		format, err := exportFormat(to, options)
+		var notes []string // of the format lightgbm, which finds its caveats while it writes
+		format, err := exportFormat(to, options, func(note string) { notes = append(notes, note) })
 		if err != nil {
 			return err
 		}
-		if err := exportModel(c.Context(), args[0], format, out); err != nil || !asJSON {
+		caveats, err := exportModel(c.Context(), args[0], format, out)
+		if err != nil || out == "" {
 			return err
 		}
-		info, err := os.Stat(out)
-		if err != nil {
-			return err
+		err = printExported(to, out, asJSON)
+		for _, caveat := range append(notes, caveats...) {
+			printWarning(caveat)
 		}
-		return printJSON(os.Stdout, struct {
-			Format string `json:"format"`
-			File   string `json:"file"`
-			Bytes  int64  `json:"bytes"`
-		}{to, out, info.Size()})
+		return err
 	}
 	return c
 }
 
-func exportFormat(name string, options sql.Options) (export.Format, error) {
+// printExported confirms an export. Without that, a caveat would read as the reason for a failure.
+func printExported(format, file string, asJSON bool) error {
+	info, err := os.Stat(file)
+	if err != nil {
+		return err
+	}
+	if !asJSON {
+		display.Fprintf(os.Stderr, "exported the model to %s (%s, %sB)\n",
+			file, format, formatCount(float64(info.Size())))
+		return nil
+	}
+	return printJSON(os.Stdout, struct {
+		Format string `json:"format"`
+		File   string `json:"file"`
+		Bytes  int64  `json:"bytes"`
+	}{format, file, info.Size()})
+}
+
+func exportFormat(name string, options sql.Options, note func(string)) (export.Format, error) {
 	if name == "sql" {
 		return export.SQL(options), nil
 	}
 	format, err := export.Find(name)
 	if name == "lightgbm" {
-		format = export.LightGBM(printWarning)
+		format = export.LightGBM(note)
 	}
 	if err == nil && options != (sql.Options{}) {
 		err = exit.Usagef("--table and --dialect are only for --to sql: remove them")
@@ -93,60 +108,51 @@ func exportFormat(name string, options sql.Options) (export.Format, error) {
 	return format, err
 }
 
-// exportModel writes the exported file atomically, or to standard output if out is empty.
-func exportModel(ctx context.Context, model string, format export.Format, out string) error {
+// exportModel writes the exported file atomically, or to standard output if out is empty. It returns the caveats of a
+// file.
+func exportModel(ctx context.Context, model string, format export.Format, out string) ([]string, error) {
 	if strings.Contains(out, "://") {
-		return exit.Usagef("--out %s: export writes only local files: give a local path", job.Location(out))
+		return nil, exit.Usagef("--out %s: export writes only local files: give a local path", job.Location(out))
 	}
 	if out != "" {
 		if _, err := (&destination{name: out}).exists(""); err != nil { // also rejects what is not a regular file
-			return err
+			return nil, err
 		}
 		if err := checkExportPath(out); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	dir, done, err := storage.LocalModel(ctx, model)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer done()
 	m, err := artifact.Verify(dir)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if out == "" {
-		return format.Write(escapedOnTerminal(os.Stdout, false), m)
+		return nil, format.Write(escapedOnTerminal(os.Stdout, false), m)
 	}
 	if err := checkNotOfModel(out, m); err != nil {
-		return err
+		return nil, err
 	}
 	if err := checkReplaceable(ctx, "--out", out, func(file *io.SectionReader) bool { return export.Wrote(file, m) }); err != nil {
-		return err
+		return nil, err
 	}
 	f, err := pendingFile(out, 0o644)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer f.Abort()
 	if err := format.Write(f, m); err != nil {
-		return err
+		return nil, err
 	}
-	if format.Name == "liblinear" && m.ZeroBased {
-		warnf("the feature IDs of the training data start at 0, but liblinear's start at 1: add 1 to the IDs in the data that you pass to liblinear")
+	caveats, err := format.Caveats(m)
+	if err != nil {
+		return nil, err
 	}
-	if warning, err := format.Warning(m); err != nil {
-		return err
-	} else if warning != "" {
-		warnf("%s", warning)
-	}
-	s := m.Sizes()
-	if j, err := m.MadeBy(); err == nil && format.Name == "onnx" && j.Data.Exposure != nil && !onnx.HasFeatureSteps(m) {
-		warnf("the graph predicts the rate for the exposure 1: multiply its output by the column %s", j.Data.Exposure.Column)
-	} else if err == nil && format.Name != "onnx" && j.Data.Offset != nil && plan.Layers(s.Layers).LacksLinearPart(s.Factors) {
-		warnf("the layers ignore data.offset: add the column %s to the output of the last one", j.Data.Offset.Column)
-	}
-	return f.Commit()
+	return caveats, f.Commit()
 }
 
 // checkExportPath refuses to replace a file of a model or of a job's results. Outside the directory of a model, an export

@@ -8,7 +8,9 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/feature"
 	"parley/internal/job/kind"
+	"parley/internal/plan"
 	"parley/internal/report/display"
+	"parley/predict/export/onnx"
 )
 
 // units say how the columns of a model follow from features in the units of the data: a column is (x - mean) / scale.
@@ -54,8 +56,39 @@ func withUnits(arrays []npz.Array, u units, params *artifact.TensorFile) ([]npz.
 	return append(arrays, numberArray("mean", "<f8", n, u.mean), numberArray("scale", "<f8", n, u.scale)), nil
 }
 
-// Warning returns what the user of an exported file must know before applying it to raw values, or "".
-func (f Format) Warning(m *artifact.Model) (string, error) {
+// Caveats returns what the user of an exported file must know before applying it to raw values.
+func (f Format) Caveats(m *artifact.Model) (all []string, err error) {
+	if f.Name == "liblinear" && m.ZeroBased {
+		all = append(all, "the feature IDs of the training data start at 0, but liblinear's start at 1: "+
+			"add 1 to the IDs in the data that you pass to liblinear")
+	}
+	features, err := f.warnOfFeatures(m)
+	if err != nil {
+		return nil, err
+	}
+	all = append(all, features, f.warnOfOffset(m))
+	return slices.DeleteFunc(all, func(text string) bool { return text == "" }), nil
+}
+
+// warnOfOffset says how to apply the exposure or the offset if the file leaves it out. Otherwise it returns "".
+func (f Format) warnOfOffset(m *artifact.Model) string {
+	j, err := m.MadeBy()
+	sizes := m.Sizes()
+	switch {
+	case err != nil: // a model can be exported without its job
+		return ""
+	case f.Name == "onnx" && j.Data.Exposure != nil && !onnx.HasFeatureSteps(m):
+		return "the graph predicts the rate for the exposure 1: multiply its output by the column " +
+			j.Data.Exposure.Column
+	case f.Name != "onnx" && j.Data.Offset != nil && plan.Layers(sizes.Layers).LacksLinearPart(sizes.Factors):
+		return fmt.Sprintf("the layers ignore data.offset: add the column %s to the output of the last one",
+			j.Data.Offset.Column)
+	}
+	return ""
+}
+
+// warnOfFeatures names the feature steps that the file lacks. It returns "" if there are none.
+func (f Format) warnOfFeatures(m *artifact.Model) (string, error) {
 	if !slices.Contains([]string{"npz", "csv", "liblinear", "safetensors", "onnx"}, f.Name) || m.Kind == "als" {
 		return "", nil
 	}
@@ -99,12 +132,12 @@ func warnOfMarkers(t *feature.Transform) string {
 		display.Abbreviate(flags, 3))
 }
 
-// warnOfEncoding is Warning for a user's own model.
+// warnOfEncoding is warnOfFeatures for a user's own model.
 func warnOfEncoding(m *artifact.Model) (string, error) {
 	j, err := m.MadeBy()
 	if err != nil || len(j.Model.Tables) == 0 && len(j.Data.Features) == 0 {
 		return "", err
 	}
-	return fmt.Sprintf("the tensors are not enough to apply the model to raw rows: the model's %s has the ids of its "+
-		"tables and the scales of its features, and parley.torch.load applies them", artifact.TransformFile), nil
+	return fmt.Sprintf("the file has all tensors, but not the ids of the tables and the scales of the features, which "+
+		"are in the model's %s: to apply the model to raw rows, use parley.torch.load", artifact.TransformFile), nil
 }

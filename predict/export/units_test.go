@@ -41,7 +41,8 @@ func TestUnits(t *testing.T) {
 	}
 	for name, warns := range map[string]bool{"csv": true, "liblinear": true, "safetensors": true, "npz": false, "onnx": false} {
 		format, _ := Find(name)
-		if warning, err := format.Warning(m); err != nil || strings.Contains(warning, "raw values of size") != warns {
+		caveats, err := format.Caveats(m)
+		if warning := strings.Join(caveats, "\n"); err != nil || strings.Contains(warning, "raw values of size") != warns {
 			t.Errorf("%s: the warning %q, error %v", name, warning, err)
 		}
 	}

@@ -162,14 +162,15 @@ func TestExport(t *testing.T) {
 	}
 }
 
-// TestExportZeroBased: ids that start at 0 are not those of liblinear, which is
-// said.
+// TestExportZeroBased: ids that start at 0 are not those of liblinear, which is said after the export is confirmed.
 func TestExportZeroBased(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	p.write("train.svm", smallData()+"1 0:1\n")
 	p.ok("train", "job.yaml")
-	if o := p.run("model", "export", "out", "--to", "liblinear", "--out", "x"); o.code != exitDone || !strings.Contains(o.stderr, "start at 0") {
+	o := p.run("model", "export", "out", "--to", "liblinear", "--out", "x")
+	const want = "exported the model to x (liblinear, ...B)\nparley: ... start at 0, ..."
+	if o.code != exitDone || missingLine(o.stderr, want) != "" {
 		t.Errorf("exit code %d\n%s", o.code, o.stderr)
 	}
 }
