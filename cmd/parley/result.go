@@ -44,10 +44,12 @@ func printResult(out io.Writer, result *runner.Result, embedded bool) error {
 		j.Model = result.Trained.Model
 	}
 	columns, hashOn, words := terminalWidth(), "  ", view.Of(j.Model.Kind).Words(j, r)
+	if result.Trained != nil { // only the saved job says whether training has found curves
+		trained := view.Of(j.Model.Kind).Words(result.Trained, r)
+		words.Model = trained.Model
+		words.Kind = trained.Kind
+	}
 	if columns > 0 {
-		if result.Trained != nil { // only the saved job says whether training has found curves
-			words.Model = view.Of(j.Model.Kind).Words(result.Trained, r).Model
-		}
 		hashOn = "\n  "
 		text := fmt.Sprintf("Trained %s, on %d rows in %.1f s.%s", words.Model, r.Rows, r.Seconds.Total, describeHoldout(j, words))
 		text += words.SizeSentence
@@ -56,7 +58,7 @@ func printResult(out io.Writer, result *runner.Result, embedded bool) error {
 		}
 		display.Fprintf(out, "\n%s\n\n", display.Raw(wrap(display.Escape(text), "", columns)))
 	} else {
-		printThroughput(out, j, r, words, result.Resumed, embedded)
+		printThroughput(out, r, words, result.Resumed, embedded)
 	}
 	if err := printMetrics(out, &r.Metrics); err != nil {
 		return err
@@ -207,12 +209,13 @@ func describeRareClass(r *artifact.Report) string {
 	return text
 }
 
-// printThroughput prints the first line of a result in a pipe, whose form programs rely on. Its bytes are those that
-// have crossed a network, so they are 0 for nodes in this process.
-func printThroughput(out io.Writer, j *job.Job, r *artifact.Report, words view.Words, resumed, embedded bool) {
-	pushed, pulled := float64(r.Bytes.Pushed), float64(r.Bytes.Pulled)
-	if embedded {
-		pushed, pulled = 0, 0
+// printThroughput prints the first line of a result in a pipe. It has the traffic only if that has crossed a network,
+// which it does not between nodes in this process.
+func printThroughput(out io.Writer, r *artifact.Report, words view.Words, resumed, embedded bool) {
+	traffic := ""
+	if !embedded && r.Bytes.Pushed > 0 {
+		traffic = fmt.Sprintf(", %sB pushed, %sB pulled",
+			formatCount(float64(r.Bytes.Pushed)), formatCount(float64(r.Bytes.Pulled)))
 	}
 	epochs := fmt.Sprintf("%d epochs", r.Epochs)
 	if resumed { // the time covers only the resumed epochs
@@ -222,8 +225,9 @@ func printThroughput(out io.Writer, j *job.Job, r *artifact.Report, words view.W
 	if r.Stream != nil {
 		epochs = fmt.Sprintf("%d new rows", r.Stream.NewRows)
 	}
-	display.Fprintf(out, "%s: %s on %d rows, %d %s: %s in %.2f s (%s rows/s), %sB pushed, %sB pulled\n\n", r.Job, j.Model.Kind, r.Rows, r.Columns, words.Columns,
-		epochs, r.Seconds.Train, formatCount(r.RowsPerSecond), formatCount(pushed), formatCount(pulled))
+	display.Fprintf(out, "%s: %s on %d rows, %d %s: %s in %.2f s (%s rows/s)%s\n\n",
+		r.Job, words.Kind, r.Rows, r.Columns, words.Columns,
+		epochs, r.Seconds.Train, formatCount(r.RowsPerSecond), traffic)
 }
 
 // printAccuracy prints the largest residual of the singular triplets.

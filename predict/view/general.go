@@ -19,11 +19,13 @@ import (
 type general struct{}
 
 func (general) Words(j *job.Job, _ *artifact.Report) Words {
-	return Words{Model: describeModel(j), Columns: "columns", Use: "predict", Show: "model show",
+	return Words{Model: describeModel(j), Kind: describeKind(j), Columns: "encoded features",
+		Use: "predict", Show: "model show",
 		NoHoldout: "No rows were held out (data.holdout), so expect worse metrics on new rows."}
 }
 
-func describeModel(j *job.Job) string {
+// describeKind names the kind of a model. An additive model is a "gam", as it is among the candidates of a draft.
+func describeKind(j *job.Job) string {
 	m, name := &j.Model, j.Model.Kind
 	if j.Additive() || m.Basis.Effects() != 0 { // the kind linear would only confuse, whereas the others name the loss
 		name = strings.TrimPrefix(name+" gam", "linear ")
@@ -31,8 +33,12 @@ func describeModel(j *job.Job) string {
 			name += " without curves"
 		}
 	}
+	return name
+}
+
+func describeModel(j *job.Job) string {
 	nouns := map[objective.LabelType]string{objective.TwoClasses: "binary classifier", objective.Classes: "multiclass classifier"}
-	text := fmt.Sprintf("a %s (%s)", cmp.Or(nouns[m.RowLoss().Labels], "regression model"), name)
+	text := fmt.Sprintf("a %s (%s)", cmp.Or(nouns[j.Model.RowLoss().Labels], "regression model"), describeKind(j))
 	l := j.Data.Label
 	if l == nil || l.Column == "" {
 		return text

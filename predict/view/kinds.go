@@ -50,7 +50,7 @@ type itemView struct{}
 
 func (itemView) Words(j *job.Job, _ *artifact.Report) Words {
 	return Words{Model: fmt.Sprintf("a recommender (%s) for the users in %q and the items in %q", j.Model.Kind, j.Data.User, j.Data.Item),
-		Columns: "items", Use: "recommend", Arguments: "--out top10.csv", Show: "model show",
+		Kind: j.Model.Kind, Columns: "items", Use: "recommend", Arguments: "--out top10.csv", Show: "model show",
 		NoHoldout: "No events were held out (data.holdout), so there are no metrics."}
 }
 
@@ -74,7 +74,8 @@ func (itemView) Read(m *artifact.Model, top int, _ bool) (Learned, error) {
 type topicView struct{ general }
 
 func (topicView) Words(j *job.Job, _ *artifact.Report) Words {
-	return Words{Model: fmt.Sprintf("a model of %d topics (%s)", j.Model.Topics, j.Model.Kind), Columns: "columns", Use: "transform", Show: "topics"}
+	return Words{Model: fmt.Sprintf("a model of %d topics (%s)", j.Model.Topics, j.Model.Kind),
+		Kind: j.Model.Kind, Columns: "encoded features", Use: "transform", Show: "topics"}
 }
 
 func (topicView) Browse(m *artifact.Model, assets string) (string, error) {

@@ -51,7 +51,8 @@ func Of(name string) View {
 // Words are the parts of messages that depend on the kind of a model.
 type Words struct {
 	Model   string // such as "a binary classifier (logistic) that predicts churned"
-	Columns string // the plural noun for its columns
+	Kind    string // such as "logistic" or "poisson gam"
+	Columns string // the plural noun for its columns, which are not those of the data
 	// NoHoldout is the sentence for a job that holds out no rows. If it is empty, the holdout is never mentioned.
 	NoHoldout string
 	// SizeSentence and SizePhrase give the size of the model, if training has chosen it. Each includes its separator.
