@@ -8,6 +8,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/param"
 	"parley/node/upload"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -17,6 +18,7 @@ type Progress struct {
 	// Kind is "draft", "upload" or "status" for the present activity, which the next one outdates. It is "note" or
 	// "warning" for a message, and otherwise the kind of an event of events.jsonl, such as "epoch" or "checkpoint".
 	Kind    string
+	Code    string             // of a warning, as in docs/reference/warnings.md
 	Message string             // for people; its wording may change
 	Share   float64            // how much of the activity is done, from 0 to 1; 0 if that is unknown
 	Epoch   int                // of a status, an epoch or an evaluation
@@ -45,9 +47,12 @@ func (o *observer) close() {
 }
 
 func (o *observer) Note(message string) { o.send(Progress{Kind: "note", Message: message}) }
-func (o *observer) Warn(message string) { o.send(Progress{Kind: "warning", Message: message}) }
 func (o *observer) Submitted(*job.Job)  {}
 func (o *observer) Idle()               {}
+
+func (o *observer) Warn(w param.Warning) {
+	o.send(Progress{Kind: "warning", Code: w.Code, Message: w.Message})
+}
 
 func (o *observer) Progress(doing, path string, done, total upload.Size) {
 	o.send(Progress{Kind: "upload", Message: doing + " " + path, Share: float64(done) / float64(max(1, total))})

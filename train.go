@@ -119,8 +119,8 @@ func Train(ctx context.Context, request Request) (*Result, error) {
 	if err != nil && (trained == nil || !errors.Is(err, ErrRejected)) {
 		return nil, classify(ctx, err)
 	}
-	if trained.Advice != "" {
-		o.Warn(trained.Advice)
+	for _, w := range trained.Advice {
+		o.Warn(w)
 	}
 	return resultOf(trained), err
 }

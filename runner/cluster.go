@@ -97,7 +97,7 @@ func (c *connection) prepare(ctx context.Context, j *job.Job, models ...*artifac
 func (r *run) embed(j *job.Job) (e *node.Embedded, stop func(), err error) {
 	var blocks datashard.BlockCache
 	if j.Data.Cache == "on" { // otherwise the cache directory is not touched
-		blocks = r.Embedded.Cache.Blocks(false, r.Observer.Warn)
+		blocks = r.Embedded.Cache.Blocks(false, r.warner("cache_disabled"))
 	}
 	logger := slog.New(slog.DiscardHandler) // progress is reported through events
 	trainers := r.Embedded.Trainers
@@ -126,7 +126,7 @@ func (r *run) embed(j *job.Job) (e *node.Embedded, stop func(), err error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := inBackground(func() {
 		if err := e.Run(ctx); err != nil {
-			r.warnf("embedded cluster: %v", err)
+			r.notef("embedded cluster: %v", err)
 		}
 	})
 	starting, started := context.WithTimeout(ctx, time.Second) // the job itself waits for slower nodes

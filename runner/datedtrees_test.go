@@ -79,7 +79,7 @@ func TestTreesThatMemorizeDaysDoNotApplyToLaterRows(t *testing.T) {
 		model, err := predict.Open("out")
 		f.must(err)
 		rmse := func(path job.Location) float64 {
-			reader, in := offline.Reader{Warn: f.Warn}, offline.Input{Path: path}
+			reader, in := offline.Reader{Warn: f.Note}, offline.Input{Path: path}
 			r, err := evaluate.Run(t.Context(), reader, model.Scorer, in, evaluate.Options{})
 			f.must(err)
 			return r.Metrics["rmse"]

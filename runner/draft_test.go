@@ -134,7 +134,7 @@ func TestSavedDraft(t *testing.T) {
 		f.equal("the edits", read("runs/rows/job.edited-"+n+".yaml"), "# "+n+"\n"+saved)
 	}
 	byTime := f.train(ofData("gbdt", "model.trees=2", "data.split.time=day", "data.refit=false").forced())
-	f.equal("there is advice", strings.Contains(byTime.Advice, "do not extrapolate"), true)
+	f.equal("there is advice", strings.Contains(fmt.Sprint(byTime.Advice), "do not extrapolate"), true)
 }
 
 func TestDraftFromASample(t *testing.T) {

@@ -47,7 +47,7 @@ func (r *run) setAside(file string) error {
 	for i := 1; ; i++ {
 		kept := filepath.Join(filepath.Dir(file), fmt.Sprintf("job.edited-%d.yaml", i))
 		if _, err := os.Lstat(kept); err != nil {
-			r.warnf("your edits of %s are not part of this run; they are kept in %s", file, kept)
+			r.warnf("edits_unused", "your edits of %s are not part of this run; they are kept in %s", file, kept)
 			return os.Rename(file, kept)
 		}
 	}

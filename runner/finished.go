@@ -42,7 +42,8 @@ func (s *submission) planResume(ctx context.Context) (_ *Result, err error) {
 		if err := s.checkHasFolds(finished); err != nil {
 			return nil, err
 		}
-		s.warnf("the job has already finished in %s; --force trains it again", access.ShortPath(output))
+		s.warnf("already_trained", "the job has already finished in %s; --force trains it again",
+			access.ShortPath(output))
 		return &Result{Job: s.job, Report: finished, Trained: trainedJob(output)}, nil
 	case s.continues:
 		if stored, err := s.jobOf(ctx, output); err == nil { // there may be none
@@ -236,7 +237,7 @@ func (r *run) dataChanged(ctx context.Context, j *job.Job, s job.Source, hash ar
 	if moved {
 		return false, err
 	}
-	r.warnf("%s was not read again: if its rows have changed since the job ran, train again with --force",
-		s.Path)
+	r.warnf("rows_not_compared", "%s was not read again: if its rows have changed since the job ran, "+
+		"train again with --force", s.Path)
 	return false, ctx.Err()
 }

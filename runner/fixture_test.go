@@ -15,6 +15,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/param"
 	"parley/internal/process/panics"
 	"parley/node"
 	"parley/node/client"
@@ -87,7 +88,7 @@ func (f *fixture) Note(message string) {
 	}
 }
 
-func (f *fixture) Warn(message string)                    { f.Note(message) }
+func (f *fixture) Warn(w param.Warning)                   { f.Note(w.Message) }
 func (f *fixture) Chosen(c []job.Candidate)               { f.chosen = c }
 func (f *fixture) Submitted(*job.Job)                     { f.jobs++ }
 func (f *fixture) Progress(_, _ string, _, _ upload.Size) {}

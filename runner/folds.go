@@ -124,7 +124,8 @@ func (s *submission) addFold(ctx context.Context, fit *tune.FoldRun) error {
 	reader := offline.Reader{Remote: remote, Warn: func(string) {}} // the job itself warns about its data
 	rows, err := fold.Open(ctx, reader, report.Tables.Pin(j).Data.Train)
 	if err != nil && j.Data.Fold == 0 && s.Cluster.exists() && ctx.Err() == nil {
-		s.warnf("%s is not written, because this machine cannot read the data: %v", artifact.FoldsFile, err)
+		s.warnf("folds_not_written", "%s is not written, because this machine cannot read the data: %v",
+			artifact.FoldsFile, err)
 		return nil
 	} else if err != nil {
 		return err

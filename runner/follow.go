@@ -54,7 +54,8 @@ func (s *submission) follow(ctx context.Context, id string) (*Result, error) {
 	s.staged.ended(w.log.Job, true, false)
 	s.removeObsolete(w.log.Job, id, report, began)
 	if p := report.Publication; s.job.Publishes() && p != nil && p.JobID != id {
-		s.warnf("no version is added, since version %d has this job and these rows; --force adds one", p.Version)
+		s.warnf("already_trained", "no version is added, since version %d has this job and these rows; "+
+			"--force adds one", p.Version)
 	}
 	mayStartOver := s.resumes() || s.job.Publishes()
 	return s.withVerdict(&Result{Job: w.log.Job, ID: id, Report: report, Trained: trainedJob(s.output.Dir),

@@ -73,8 +73,8 @@ func (s *submission) isSuperseded(ctx context.Context, known *parleyv1.JobStatus
 	case s.job.Publishes() && (err != nil || isOutdated(s.history, s.job, report)):
 		return true, nil // if the rows are the same after all, no version is added
 	case err != nil:
-		s.warnf("job %s has finished, and this machine cannot tell whether the rows of %s have changed since: if they "+
-			"have, give --once another name. The cause is: %v", id, data, err)
+		s.warnf("rows_not_compared", "job %s has finished, and this machine cannot tell whether the rows of %s have "+
+			"changed since: if they have, give --once another name. The cause is: %v", id, data, err)
 	case same:
 	case s.Force || s.job.Publishes():
 		s.notef("--once %s: the rows have changed since job %s, so they are trained again", s.Once, id)

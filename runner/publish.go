@@ -85,12 +85,14 @@ func (s *submission) repeat(ctx context.Context, earlier *artifact.Report) (_ *R
 	}
 	switch {
 	case p.Published:
-		s.warnf("nothing is trained, since version %d has this job and these rows; --force trains it again", p.Version)
+		s.warnf("already_trained", "nothing is trained, since version %d has this job and these rows; "+
+			"--force trains it again", p.Version)
 		if err := s.output.Versions.FinishPruning(ctx, s.history, earlier, s.job.Run.Publish); err != nil {
 			return nil, err
 		}
 	case p.WasJudgedBy(requirements):
-		s.warnf("nothing is trained, since the rejected model has this job and these rows; --force trains it again")
+		s.warnf("already_trained", "nothing is trained, since the rejected model has this job and these rows; "+
+			"--force trains it again")
 	case s.history.IsOutdated(p, requirements.Compares()):
 		s.notef("the rejected model was not compared with the current version, so it is trained again")
 		return nil, nil

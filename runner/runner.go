@@ -23,6 +23,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/param"
 	"parley/node/access"
 	"parley/node/client"
 	"parley/node/exit"
@@ -64,7 +65,7 @@ type run struct {
 }
 
 func (r Runner) begin(request Request) *run {
-	return &run{Runner: r, Request: request, began: time.Now(), storage: &access.Storage{Warn: r.Observer.Warn}}
+	return &run{Runner: r, Request: request, began: time.Now(), storage: &access.Storage{Warn: r.warner("storage")}}
 }
 
 func (r *run) end() {
@@ -74,7 +75,16 @@ func (r *run) end() {
 }
 
 func (r *run) notef(format string, args ...any) { r.Observer.Note(fmt.Sprintf(format, args...)) }
-func (r *run) warnf(format string, args ...any) { r.Observer.Warn(fmt.Sprintf(format, args...)) }
+
+// warnf gives a warning that is not part of the job's report. Its code needs a row in docs/reference/warnings.md.
+func (r *run) warnf(code, format string, args ...any) {
+	r.Observer.Warn(param.Warningf(code, format, args...))
+}
+
+// warner returns the callback for a package whose warnings all have one code.
+func (r Runner) warner(code string) func(string) {
+	return func(text string) { r.Observer.Warn(param.Warning{Code: code, Message: text}) }
+}
 
 // Result describes the job of a request.
 type Result struct {
@@ -85,8 +95,8 @@ type Result struct {
 	Resumed bool             // the times of the report cover only the part after a checkpoint
 	// Current is the number of the output's current version after the run. It is 0 unless the report has a Publication.
 	Current int
-	JobFile string // where a drafted job was saved
-	Advice  string // what the user should know before using the model
+	JobFile string          // where a drafted job was saved
+	Advice  []param.Warning // what the user should know before using the model
 }
 
 // Train trains the job of a request, and writes its results to its output. Cancelling ctx stops the job after a final

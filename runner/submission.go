@@ -112,7 +112,7 @@ func (s *submission) plan(ctx context.Context) (*Result, error) {
 		return nil, err
 	}
 	if j.IsStream() && s.Force && s.continues {
-		s.warnf("the stream continues despite --force: parley train --force starts it from scratch")
+		s.warnf("force_ignored", "the stream continues despite --force: parley train --force starts it from scratch")
 	}
 	s.replaces, s.restarts = s.Force, j.IsStream() && s.Force && !s.continues
 	if !s.continues { // a resumed job gets its parameters from the checkpoint
@@ -149,7 +149,7 @@ func (s *submission) upload(ctx context.Context) error {
 	s.sent, err = s.cluster.uploads.SendCheckpoints(ctx, s.job)
 	s.Observer.Idle()
 	if s.Cluster.standing() && param.KindOf(err) == param.Full {
-		s.warnf("the job resumes from the cluster's own checkpoint, or else starts over: %v", err)
+		s.warnf("checkpoint_unused", "the job resumes from the cluster's own checkpoint, or else starts over: %v", err)
 		return nil
 	}
 	return access.Unreachable(err)

@@ -42,7 +42,8 @@ func (s *submission) submitDetached(ctx context.Context) (*Result, error) {
 	if err != nil && j.Publishes() {
 		return nil, exit.Usagef("output: %w", err)
 	} else if err != nil {
-		s.warnf("the results will stay on the cluster; download them with parley job fetch: output: %v", err)
+		s.warnf("results_on_cluster", "the results will stay on the cluster; "+
+			"download them with parley job fetch: output: %v", err)
 		claim = &parleyv1.Claim{} // matches no node
 	}
 	if s.output != nil { // the node that publishes the model takes the lock, and a short job may be done at once
@@ -59,12 +60,12 @@ func (s *submission) submitDetached(ctx context.Context) (*Result, error) {
 	s.warnSharedOutput(reply)
 	s.warnUnseen(reply)
 	if why := reply.GetUnwritable(); why != "" {
-		s.warnf("%s. Unless another node can write there, the results stay on the cluster; "+
+		s.warnf("results_on_cluster", "%s. Unless another node can write there, the results stay on the cluster; "+
 			"download them with parley job fetch %s DIR", why, reply.GetJob())
 	}
 	if _, err := artifact.Open(j.Output); err == nil && !s.replaces && !j.Publishes() {
-		s.warnf("%s already contains a finished model, which is kept: download the new one with parley job fetch %s "+
-			"DIR when the job is done, or use --force to overwrite it", j.Output, reply.GetJob())
+		s.warnf("results_on_cluster", "%s already contains a finished model, which is kept: download the new one with "+
+			"parley job fetch %s DIR when the job is done, or use --force to overwrite it", j.Output, reply.GetJob())
 	}
 	return &Result{Job: j, ID: reply.GetJob()}, nil
 }
@@ -73,7 +74,7 @@ func (s *submission) submitDetached(ctx context.Context) (*Result, error) {
 func (s *submission) warnSharedOutput(reply *parleyv1.SubmitReply) {
 	if other := reply.GetBeside(); other != "" {
 		s.staged.share()
-		s.warnf("job %s also writes to %s: the model of the job that finishes first is kept, "+
+		s.warnf("shared_output", "job %s also writes to %s: the model of the job that finishes first is kept, "+
 			"unless the other job uses --force", other, s.job.Output)
 	}
 }
@@ -89,7 +90,8 @@ func (s *submission) warnUnseen(reply *parleyv1.SubmitReply) {
 		} else if path == s.job.Output {
 			effect = "the results stay on the cluster: download them with parley job fetch " + reply.GetJob() + " DIR"
 		}
-		s.Observer.Warn("the coordinator does not see " + path + " of this machine. Unless the other nodes do, " + effect)
+		s.warnf("path_not_shared", "the coordinator does not see %s of this machine. Unless the other nodes do, %s",
+			path, effect)
 	}
 }
 
@@ -100,7 +102,7 @@ func (s *submission) warnResumable() {
 	}
 	if found, _ := filepath.Glob(filepath.Join(job.DefaultCheckpoints(s.job.Output), "*",
 		"manifest.json")); len(found) > 0 {
-		s.warnf("%s has checkpoints of an earlier run, but this run starts over: "+
+		s.warnf("checkpoint_unused", "%s has checkpoints of an earlier run, but this run starts over: "+
 			"use parley resume %s to continue the earlier one",
 			access.ShortPath(s.job.Output), access.Quoted(access.ShortPath(s.job.Output)))
 	}

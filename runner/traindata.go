@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -13,6 +12,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/param"
 	"parley/node/access"
 	"parley/node/client"
 	"parley/node/exit"
@@ -48,7 +48,7 @@ func (r *run) trainOnData(ctx context.Context, path string, overrides []string) 
 	file := filepath.Join(dir, draftFile)
 	saved, _ := os.ReadFile(file) // there may be none
 	if j := r.earlierDraft(ctx, file, saved, given, overrides); j != nil && !r.DryRun {
-		r.warnf("--resume keeps the job that an earlier release has drafted, %s", access.ShortPath(file))
+		r.notef("--resume keeps the job that an earlier release has drafted, %s", access.ShortPath(file))
 		result, err = (&submission{run: r, job: j}).train(ctx)
 	} else {
 		redraft := (r.Resume || r.Once != "") && bytes.Contains(saved, []byte(redraftMark))
@@ -99,18 +99,19 @@ func (r *run) draftAndTrain(ctx context.Context, file string, given *job.Job, ov
 		r.Once += ".all-rows"
 	}
 	if j.sampled && r.Detach {
-		r.warnf("a detached job is not drafted again. If it rejects rows that the sample lacked, " +
-			"as parley job events shows, repeat the command with --all-rows")
+		r.warnf("drafted_from_sample", "a detached job is not drafted again. If it rejects rows that the sample "+
+			"lacked, as parley job events shows, repeat the command with --all-rows")
 	}
 	result, err := r.trainDraft(ctx, file, j)
 	if j.sampled && errors.As(err, new(rejectedInput)) {
-		r.warnf("the job is drafted again from all rows, since the draft from a sample has failed: %v", err)
+		r.notef("the job is drafted again from all rows, since the draft from a sample has failed: %v", err)
 		return r.draftAndTrain(ctx, file, given, overrides, true)
 	}
 	d, flat := &j.Data, j.Model.About().FlatOutside
 	if err == nil && flat != "" && d.Holdout > 0 && !d.Refit && d.Split.ByTime() && j.Run.Stop == nil {
-		result.Advice = fmt.Sprintf("The latest rows were held out, and %s do not extrapolate. Before you predict "+
-			"later rows, fit all of them with: parley train %s --force data.holdout=null", flat, access.Quoted(file))
+		result.Advice = append(result.Advice, param.Warningf("latest_rows_held_out",
+			"The latest rows were held out, and %s do not extrapolate. Before you predict later rows, "+
+				"fit all of them with: parley train %s --force data.holdout=null", flat, access.Quoted(file)))
 	}
 	return result, err
 }

@@ -89,10 +89,11 @@ func (r *tuning) warnOfOtherLosses(t *tune.Tuner) {
 	for _, d := range t.Dimensions() {
 		switch d.Key {
 		case "run.batch":
-			r.warnf("if the loss of a row depends on its batch, as with in-batch negatives, trials with another " +
-				"run.batch cannot be compared, and the smallest batch will seem best")
+			r.warnf("unlike_trials", "if the loss of a row depends on its batch, as with in-batch negatives, "+
+				"trials with another run.batch cannot be compared, and the smallest batch will seem best")
 		case "model.torch":
-			r.warnf("trials with another model.torch can be compared only if all of these modules have the same loss")
+			r.warnf("unlike_trials", "trials with another model.torch can be compared only if "+
+				"all of these modules have the same loss")
 		}
 	}
 }

@@ -245,7 +245,7 @@ func (o *agentOptions) nodeConfig(logger *slog.Logger) node.Config {
 	return node.Config{
 		Network: rpc.TCP{}, Bind: o.listen, Roles: o.roles, Label: o.label,
 		DataDir: o.data.DataDir, JobsDir: filepath.Join(o.data.DataDir, node.CoordinatorDir), Coordinators: o.coordinators,
-		Version: version, Blocks: o.data.Blocks(true, printWarning), Exec: o.exec, StageLimit: int64(o.stageLimit * (1 << 30)),
+		Version: version, Blocks: o.data.Blocks(true, warnOfCache), Exec: o.exec, StageLimit: int64(o.stageLimit * (1 << 30)),
 		Limits: limits, Room: o.queue, MaxUploads: int64(o.maxUploads),
 		Keep:     coordserver.RetentionPolicy{Models: int64(o.keepModels), For: time.Duration(o.keepFor)},
 		Insecure: o.insecure, HTTP: o.httpListen, Pprof: o.pprof, DataRoots: o.dataRoots, Outputs: o.outputs, Logger: logger,

@@ -13,7 +13,7 @@ import (
 
 func backupCommand() *cobra.Command {
 	var force bool
-	o := backup.Options{Version: version, Warn: printWarning}
+	o := backup.Options{Version: version, Warn: printNote}
 	c := &cobra.Command{
 		Use:   "backup FILE",
 		Short: "Back up a cluster's jobs and their models to a file",

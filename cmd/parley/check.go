@@ -70,8 +70,8 @@ func checkData(ctx context.Context, o checkOptions, path string, j *job.Job) err
 	c := &dataCheck{data: j.Data, remote: remote}
 	if j.Model.About().RunsCode {
 		c.module = datastats.SpecFor(j).Module
-		warnf("the model's code is not run, so only the columns that the job file names are checked as its inputs: " +
-			"training may find further bad rows, such as those with a missing integer")
+		warnf("code_not_run", "the model's code is not run, so only the columns that the job file names are checked "+
+			"as its inputs: training may find further bad rows, such as those with a missing integer")
 	}
 	if c.data.Quality == nil {
 		c.data.Quality = &job.Quality{}

@@ -38,7 +38,7 @@ func clusterCommand(c *cobra.Command, run func(ctx context.Context, cl *client.C
 		}
 		defer cl.Close()
 		if cl.Stray() != "" {
-			printWarning(cl.Stray())
+			printNote(cl.Stray())
 		}
 		return run(c.Context(), cl, args)
 	}

@@ -170,7 +170,7 @@ func convertData(ctx context.Context, o convertOptions, from, to string) error {
 		return err
 	}
 	defer set.Close()
-	printWarnings(set.Warnings())
+	printWarnings(set.Warnings()...)
 	var result *convert.Result
 	if err := out.write("", func(w io.Writer) (err error) {
 		result, err = convert.Run(ctx, set, target, w,

@@ -71,7 +71,7 @@ func (o *convertOptions) splitFiles(ctx context.Context, from, to string) error 
 		return err
 	}
 	defer d.Close()
-	printWarnings(d.Warnings())
+	printWarnings(d.Warnings()...)
 	f, err := o.createDirectory(ctx, remote, from, to)
 	if err != nil {
 		return err

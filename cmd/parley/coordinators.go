@@ -79,7 +79,7 @@ func listCoordinators(ctx context.Context, cl *client.Client, asJSON, check bool
 	case check && missing != nil:
 		return exit.With(exit.Failed, missing)
 	case missing != nil:
-		warnf("%v", missing)
+		notef("%v", missing)
 	}
 	return nil
 }

@@ -100,7 +100,8 @@ func (o *profileOptions) run(ctx context.Context, in *access.Input) (err error) 
 		return err
 	}
 	if name := o.suspectName(s); name != "" {
-		warnf("the first line names a column %s: if the file has no header and that line is data, name the columns with --columns", name)
+		warnf("uncertain_header", "the first line names a column %s: if the file has no header and that line is "+
+			"data, name the columns with --columns", name)
 	}
 	if page == nil {
 		return nil
@@ -142,7 +143,7 @@ func (o *profileOptions) profile(ctx context.Context, in *access.Input) (*survey
 		}
 	}
 	if o.job && slices.ContainsFunc([]job.Location{s.Path, s.Catalog, source.Labels, source.Vocab}, job.Location.HasSecrets) {
-		warnf("the job has no secrets of the address: give it in full to parley train, which names the key")
+		notef("the job has no secrets of the address: give it in full to parley train, which names the key")
 	}
 	s.Path = s.Path.Redacted()
 	s.Catalog = s.Catalog.Redacted()

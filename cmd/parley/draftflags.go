@@ -38,8 +38,9 @@ func (l *labelFlag) Type() string   { return "string" }
 
 func (l *labelFlag) Set(column string) error {
 	if earlier := access.Quoted(string(*l)); *l != "" && string(*l) != column {
-		warnf("--label is repeated, but a model predicts one column: %s replaces %s, which may become a feature. "+
-			"Train one model for each label, and leave the others out with --ignore", access.Quoted(column), earlier)
+		warnf("repeated_label", "--label is repeated, but a model predicts one column: %s replaces %s, which may "+
+			"become a feature. Train one model for each label, and leave the others out with --ignore",
+			access.Quoted(column), earlier)
 	}
 	*l = labelFlag(column)
 	return nil

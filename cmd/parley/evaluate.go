@@ -138,7 +138,7 @@ func (f *evaluateFlags) run(c *cobra.Command, model string) error {
 	if err != nil {
 		return err
 	}
-	printWarnings(result.Warnings)
+	printWarnings(result.Warnings...)
 	if page != nil {
 		data := f.rows.Path.String()
 		if data == "-" {
@@ -229,8 +229,8 @@ func warnTrainingData(model *predict.Scorer, modelPath, dataPath string) {
 	j, err := model.Stored.MadeBy()
 	full, _ := filepath.Abs(dataPath)
 	if err == nil && widthOf(os.Stderr) > 0 && j.Data.Train.Path.Full() == full && j.Data.Train.Where == "" {
-		warnf("the model was trained on this data, so these metrics are too optimistic: for those of held-out rows, run parley model show %s",
-			access.Quoted(modelPath))
+		warnf("training_rows", "the model was trained on this data, so these metrics are too optimistic: "+
+			"for those of held-out rows, run parley model show %s", access.Quoted(modelPath))
 	}
 }
 

@@ -271,7 +271,7 @@ func fetchNewestVersion(ctx context.Context, cl *client.Client, s *parleyv1.Stat
 	if err != nil {
 		return nil, err
 	}
-	warnf("this is version %d of the stream, after %d rows", v.Version, v.Rows)
+	notef("this is version %d of the stream, after %d rows", v.Version, v.Rows)
 	return artifact.ReadReport(dir)
 }
 

@@ -147,7 +147,7 @@ func (o *clusterOptions) useHosts(s launch.Settings, lose func(error)) error {
 			list = "@" + full
 		}
 	}
-	hosts, err := launch.ParseHosts(list, printWarning)
+	hosts, err := launch.ParseHosts(list, printNote)
 	if err != nil {
 		return err
 	}
@@ -160,7 +160,7 @@ func (o *clusterOptions) useHosts(s launch.Settings, lose func(error)) error {
 // error, since a script may give each task a job of its own.
 func warnOfOtherRanks() {
 	if rank, err := launch.RankOf(os.Getenv); err == nil && rank.Size > 1 && rank.Number == 0 {
-		warnf("this is one of %d tasks, and each trains alone: add --cluster %s to train one job on all of them",
+		notef("this is one of %d tasks, and each trains alone: add --cluster %s to train one job on all of them",
 			rank.Size, schedulerCluster)
 	}
 }
@@ -174,7 +174,7 @@ func (o *clusterOptions) useRanks(ctx context.Context, s launch.Settings, output
 	}
 	// The shell of salloc or srun --pty is a step with one task, whatever the size of the job.
 	if nodes := os.Getenv("SLURM_JOB_NUM_NODES"); rank.Size == 1 && nodes != "" && nodes != "1" {
-		warnf("this command uses only one of the %s nodes of its Slurm job: start it with srun to use all", nodes)
+		notef("this command uses only one of the %s nodes of its Slurm job: start it with srun to use all", nodes)
 	}
 	secret := launch.Secret{Text: strings.TrimSpace(os.Getenv(launch.SecretVariable))}
 	os.Unsetenv(launch.SecretVariable) // exec: commands of jobs must not inherit it
@@ -183,7 +183,8 @@ func (o *clusterOptions) useRanks(ctx context.Context, s launch.Settings, output
 			return err
 		}
 	} else if len(secret.Text) < shortSecret && rank.Number == 0 {
-		warnf("%s has fewer than %d characters, and could be guessed by whoever reaches this machine", launch.SecretVariable, shortSecret)
+		notef("%s has fewer than %d characters, and could be guessed by whoever reaches this machine",
+			launch.SecretVariable, shortSecret)
 	}
 	s.Within = cmp.Or(s.Within, ranksWithin)
 	if rank.Number == 0 {
@@ -218,7 +219,7 @@ func (o *clusterOptions) open(ctx context.Context) (*client.Client, error) {
 		}
 		return cl, err
 	}
-	return access.ConnectWithin(ctx, o.cluster, o.within, printWarning)
+	return access.ConnectWithin(ctx, o.cluster, o.within, printNote)
 }
 
 // target describes the cluster to a runner.
@@ -245,9 +246,9 @@ func (o *clusterOptions) standing() bool { return o.cluster != "" && o.own == ni
 // memberProcess returns what a member of a launched cluster needs from this process. It logs only errors, since the
 // command reports what happens to its job.
 func memberProcess() launch.Process {
-	return launch.Process{Version: version, Logger: newLogger(slog.LevelError), Warn: printWarning, Inject: slowDownAgent,
+	return launch.Process{Version: version, Logger: newLogger(slog.LevelError), Warn: printNote, Inject: slowDownAgent,
 		Cache: func(s launch.Settings) datashard.BlockCache {
-			return access.Cache{DataDir: s.DataDir, Limit: s.CacheLimit}.Blocks(false, printWarning)
+			return access.Cache{DataDir: s.DataDir, Limit: s.CacheLimit}.Blocks(false, warnOfCache)
 		}}
 }
 

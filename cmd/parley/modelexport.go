@@ -69,7 +69,7 @@ not support this kind of model.`,
 		}
 		err = printExported(to, out, asJSON)
 		for _, caveat := range append(notes, caveats...) {
-			printWarning(caveat)
+			warnf("export_incomplete", "%s", caveat)
 		}
 		return err
 	}

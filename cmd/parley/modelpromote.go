@@ -40,7 +40,8 @@ found, another task, or a job is running with this output.`,
 	}
 	c.Flags().BoolVar(&asJSON, "json", false, "print the result as JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		p := rollback.Promotion{Model: absolutePath(args[0]), Output: absolutePath(args[1]), Warn: printWarning}
+		p := rollback.Promotion{Model: absolutePath(args[0]), Output: absolutePath(args[1])}
+		p.Warn = warner("stream_continuation")
 		p.Remote = storage.Remote()
 		defer p.Remote.Close()
 		version, model, err := rollback.Promote(c.Context(), p)

@@ -11,7 +11,7 @@ import (
 )
 
 func modelRollbackCommand() *cobra.Command {
-	r := rollback.Request{Warn: printWarning}
+	r := rollback.Request{Warn: warner("stream_continuation")}
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "rollback OUTPUT --to N",

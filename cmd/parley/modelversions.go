@@ -51,8 +51,9 @@ Exit codes: 0 success; 1 the output is unavailable; 2 usage error, or the output
 			return err
 		}
 		if history.HasForeignModel {
-			warnf("the directory model of %s has a model that is none of its versions, and is not in use. The next job with "+
-				"run.publish, rollback or promotion keeps it as a version: delete it if that is not wanted", job.Location(args[0]))
+			warnf("foreign_model", "the directory model of %s has a model that is none of its versions, and is not "+
+				"in use. The next job with run.publish, rollback or promotion keeps it as a version: "+
+				"delete it if that is not wanted", job.Location(args[0]))
 		}
 		r := retraining.Report{
 			Versions:   history.Summaries(),

@@ -66,10 +66,10 @@ func startMonitor(ctx context.Context, group *sync.WaitGroup, m *node.Monitor, a
 		where = fmt.Sprintf("https://%s/ with the token in %s and the CA certificate %s", net.JoinHostPort(host, port),
 			filepath.Join(dir, pki.TokenFile(pki.Admin)), filepath.Join(dir, "ca.crt"))
 	}
-	warnf("watch the job at %s", where)
+	notef("watch the job at %s", where)
 	group.Go(func() {
 		if err := m.Run(ctx, keys, version, logger); err != nil {
-			warnf("--http has failed, and the job continues without it: %v", err)
+			notef("--http has failed, and the job continues without it: %v", err)
 		}
 	})
 	return nil

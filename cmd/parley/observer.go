@@ -8,6 +8,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/linalg"
+	"parley/internal/param"
 	"parley/internal/report/display"
 	"parley/node/upload"
 )
@@ -16,9 +17,9 @@ import (
 
 func (p *progress) Note(message string) { p.line("%s", message) }
 
-func (p *progress) Warn(message string) {
+func (p *progress) Warn(w param.Warning) {
 	p.Idle()
-	printWarning(message)
+	printWarnings(w)
 }
 
 func (p *progress) Submitted(j *job.Job) {

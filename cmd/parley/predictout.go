@@ -98,7 +98,7 @@ func (f *scoreFlags) run(c *cobra.Command, model, data string) error {
 		return err
 	}
 	for _, message := range result.Warnings {
-		printWarning(message)
+		warnf("input", "%s", message)
 	}
 	return nil
 }
@@ -150,8 +150,8 @@ func (f *scoreFlags) score(c *cobra.Command, remote *node.Remote, model string, 
 	if f.task.cluster != "" {
 		result, err = f.scoreOnCluster(ctx, remote, c.Name(), model, scorer, out)
 		if err == nil && f.Claim.Dir != "" && !wasWritten(f.out, before) {
-			printWarning("the trainers wrote " + access.SharedPath(f.out) + " on their file system, but this machine does not see it: " +
-				"read it there, or write to shared storage")
+			warnf("path_not_shared", "the trainers wrote %s on their file system, but this machine does not see it: "+
+				"read it there, or write to shared storage", access.SharedPath(f.out))
 		}
 	} else {
 		result, err = f.scoreHere(c, scorer, out)

@@ -35,21 +35,33 @@ func newNumberTable(out io.Writer, padding int) *tabwriter.Writer {
 	return tabwriter.NewWriter(out, 0, 0, padding, ' ', tabwriter.AlignRight)
 }
 
-// warnf writes a warning to standard error.
-func warnf(format string, args ...any) {
+// printMessage writes a message after its prefix to standard error.
+func printMessage(prefix, text string) {
 	if columns := widthOf(os.Stderr); columns > 0 {
-		display.Fprintf(os.Stderr, "\r\x1b[K%s\n", prose("parley: ", fmt.Sprintf(format, args...), columns)) // over a progress bar
+		display.Fprintf(os.Stderr, "\r\x1b[K%s\n", prose(prefix, text, columns)) // over a progress bar
 		return
 	}
-	display.Fprintf(os.Stderr, "parley: "+format+"\n", args...)
+	display.Fprintf(os.Stderr, "%s%s\n", prefix, text)
 }
 
-func printWarning(text string) { warnf("%s", text) }
+// printNote writes a notice about the command itself or its cluster. What concerns a job, a model or data is a warning.
+func printNote(text string) { printMessage("parley: ", text) }
 
-func printWarnings(all []param.Warning) {
+func notef(format string, args ...any) { printNote(fmt.Sprintf(format, args...)) }
+
+// printWarnings writes warnings with their codes, in the form that the Python package parses.
+func printWarnings(all ...param.Warning) {
 	for _, w := range all {
-		printWarning(w.Message)
+		printMessage("parley: warning ("+w.Code+"): ", w.Message)
 	}
+}
+
+// warnf writes a warning. Its code needs a row in docs/reference/warnings.md.
+func warnf(code, format string, args ...any) { printWarnings(param.Warningf(code, format, args...)) }
+
+// warner returns the callback for a package whose warnings all have one code.
+func warner(code string) func(string) {
+	return func(text string) { warnf(code, "%s", text) }
 }
 
 // dateOf formats a time, or returns none for the zero time.

@@ -192,12 +192,13 @@ func (f *recommendFlags) limitCandidates(c *cobra.Command, s *predict.Scorer) er
 	}
 	switch known := f.Recommend.SetCandidates(s.Recommender, ids); {
 	case ids.Len() == 0:
-		warnf("--items: the list is empty, so nothing is recommended")
+		warnf("unknown_items", "--items: the list is empty, so nothing is recommended")
 	case known == 0:
 		return exit.Usagef("--items: the model knows none of the %d items: write them as in the training data",
 			ids.Len())
 	case known < ids.Len():
-		warnf("--items: %d of %d items are unknown, and cannot be recommended", ids.Len()-known, ids.Len())
+		warnf("unknown_items", "--items: %d of %d items are unknown, and cannot be recommended",
+			ids.Len()-known, ids.Len())
 	}
 	return nil
 }
@@ -211,8 +212,8 @@ func (f *recommendFlags) excludeItems(c *cobra.Command, s *predict.Scorer) error
 		}
 		// That is no error, since a list of what is sold out may well have only items that are newer than the model.
 		if known := f.Recommend.Exclude(s.Recommender, ids); known == 0 && ids.Len() > 0 {
-			warnf("--exclude: the model knows none of the %d items: check that they are written as in the training data",
-				ids.Len())
+			warnf("unknown_items", "--exclude: the model knows none of the %d items: "+
+				"check that they are written as in the training data", ids.Len())
 		}
 	}
 	return nil

@@ -32,7 +32,7 @@ func printReport(r *runner.Result, asJSON, embedded bool) error {
 		return exit.With(exit.Failed, err)
 	}
 	display.Println(display.JSON(text))
-	printWarnings(r.Report.Warnings)
+	printWarnings(r.Report.Warnings...)
 	return nil
 }
 

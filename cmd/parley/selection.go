@@ -108,7 +108,7 @@ func (p predictRows) read(f func(offline.Reader, offline.Input) error) error {
 	remote := storage.Remote()
 	defer remote.Close()
 	p.Where = p.store.Where
-	return f(offline.Reader{Remote: remote, Warn: printWarning}, p.Input)
+	return f(offline.Reader{Remote: remote, Warn: warner("input")}, p.Input)
 }
 
 // withInput calls do with *path set to a seekable copy of the input, if one is needed. It modifies r as storage.OpenInput

@@ -50,12 +50,13 @@ func (o *serveOptions) entries(args []string, remote *node.Remote) ([]serve.Entr
 	}
 	var cache *shardcache.Cache
 	if len(o.corpora) > 0 {
-		cache = o.data.Open(false, printWarning)
+		cache = o.data.Open(false, warnOfCache)
 	}
 	entries := make([]serve.Entry, len(args))
 	for i := range entries {
-		entries[i] = serve.Entry{Name: names[i], Loader: loader.Loader{Store: remote, Path: job.Location(paths[i]), Corpus: job.Location(corpora[i]), Warn: printWarning,
-			Keep: kept[i], Cache: cache, Require: required[i], RequireData: job.Location(rows[i]), Encoding: o.encoding,
+		entries[i] = serve.Entry{Name: names[i], Loader: loader.Loader{Store: remote, Path: job.Location(paths[i]),
+			Corpus: job.Location(corpora[i]), Warn: warner("input"), Keep: kept[i], Cache: cache,
+			Require: required[i], RequireData: job.Location(rows[i]), Encoding: o.encoding,
 			AllowExec: o.code.allowExec, Device: o.code.device, Print: printOfModel}}
 		entries[i].ContractFile = o.contractFile(names[i], paths[i])
 		if shadows[i] != "" {
@@ -75,7 +76,7 @@ func (o *serveOptions) contractFile(name, location string) string {
 	if dir == "" {
 		cache, err := os.UserCacheDir()
 		if err != nil {
-			warnf("%v, so a restart may change the order of fields: give --data-dir", err)
+			notef("%v, so a restart may change the order of fields: give --data-dir", err)
 			return ""
 		}
 		dir = filepath.Join(cache, "parley-data")

@@ -190,7 +190,7 @@ func queryText(query string, in io.Reader) (string, error) {
 	} else if fileName.MatchString(query) {
 		return "", exit.Usagef("%s: no such file: correct the name, or pass the text on standard input (-) to search for these words", query)
 	} else if !strings.ContainsAny(query, " \t\n") && strings.ContainsAny(query, "./") {
-		printWarning(query + " is not a file, so it is searched for as a text")
+		warnf("query_is_text", "%s is not a file, so it is searched for as a text", query)
 	}
 	line := strings.Join(strings.Fields(string(text)), " ")
 	if line == "" {
@@ -204,7 +204,7 @@ func (o *similarOptions) withDocuments(c *cobra.Command, model *predict.Scorer, 
 	o.rows.Method = model.Method
 	return withInput(c, &o.rows.Path, &o.rows.store, func() error {
 		return o.rows.read(func(r offline.Reader, in offline.Input) error {
-			documents := &corpus.Corpus{Reader: r, Input: in, Model: model, Cache: o.data.Open(false, printWarning)}
+			documents := &corpus.Corpus{Reader: r, Input: in, Model: model, Cache: o.data.Open(false, warnOfCache)}
 			defer documents.Close()
 			return f(documents)
 		})

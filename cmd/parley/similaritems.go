@@ -40,7 +40,7 @@ func (o *similarOptions) searchItems(ctx context.Context, items *corpus.Corpus, 
 	in := o.queriesInput(query.Job.Data.Train.RowFormat(), "")
 	in.Method = query.Method
 	reader := items.Reader
-	reader.Warn = func(text string) { printWarning("--queries: " + text) }
+	reader.Warn = func(text string) { warnf("input", "--queries: %s", text) }
 	queries, err := openQueries(ctx, reader, query, in)
 	if err != nil {
 		return err
@@ -56,8 +56,8 @@ func (o *similarOptions) searchItems(ctx context.Context, items *corpus.Corpus, 
 		return err
 	}
 	if snapshot.Unsearchable > 0 {
-		warnf("%d of %d items cannot be found, since their vectors have NaN or Inf: check them for missing values",
-			snapshot.Unsearchable, snapshot.Documents())
+		warnf("input", "%d of %d items cannot be found, since their vectors have NaN or Inf: "+
+			"check them for missing values", snapshot.Unsearchable, snapshot.Documents())
 	}
 	return o.printAll(ctx, items, "", func(emit func(corpus.Matches) error) error {
 		notes, err := snapshot.SearchRows(ctx, queries, query, o.top, emit)

@@ -45,7 +45,7 @@ func (o *similarOptions) runQueries(c *cobra.Command, m *predict.Model, document
 	return withInput(c, (*job.Location)(&o.queries), new(access.StoreRequest), func() error {
 		in := o.queriesInput(m.Job.Data.Train.RowFormat(), m.Document())
 		queries := &corpus.Corpus{Reader: documents.Reader, Input: in, Model: m.Scorer}
-		queries.Reader.Warn = func(text string) { printWarning("--queries: " + text) }
+		queries.Reader.Warn = func(text string) { warnf("input", "--queries: %s", text) }
 		defer queries.Close()
 		return search(queries)
 	})
@@ -114,7 +114,7 @@ func checkSingleQuery(name string, text []byte) error {
 		return exit.Usagef("%s: is %s, but QUERY must be plain text: %s", name, t.Name, advice)
 	}
 	if format := cmp.Or(job.FormatOf(name), datafile.FormatOf(head)); format != "" {
-		warnf("%s looks like %s data, but is searched for as one text: %s", name, format, advice)
+		warnf("query_is_text", "%s looks like %s data, but is searched for as one text: %s", name, format, advice)
 	}
 	return nil
 }

@@ -81,7 +81,7 @@ func (f *topicsFlags) run(c *cobra.Command, path string) error {
 		return err
 	}
 	if warning != "" {
-		defer printWarning(warning) // after the table, which may fill the screen
+		defer warnf("not_converged", "%s", warning) // after the table, which may fill the screen
 	}
 	analyze := func() error {
 		if f.page != "" {

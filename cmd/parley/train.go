@@ -210,9 +210,7 @@ func (o *trainOptions) print(r *runner.Result, failure error) (err error) {
 	default:
 		_, err = display.Println(r.ID)
 	}
-	if r.Advice != "" {
-		printWarning(r.Advice)
-	}
+	printWarnings(r.Advice...)
 	return cmp.Or(failure, err)
 }
 

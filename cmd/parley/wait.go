@@ -90,7 +90,7 @@ func waitAll(ctx context.Context, cl *client.Client, ids []string, timeout time.
 			rejected++
 		}
 		if end.Undelivered != "" {
-			warnf("job %s: %s", id, end.Undelivered)
+			warnf("results_on_cluster", "job %s: %s", id, end.Undelivered)
 			if j.GetDeliveryFailed() || publishesVersion(j) {
 				unwritten++
 			}

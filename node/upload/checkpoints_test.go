@@ -218,7 +218,7 @@ func TestFirstFitStandsInForADamagedRefit(t *testing.T) {
 // tolerant takes warnings as notes.
 type tolerant struct{ *cluster }
 
-func (o tolerant) Warn(message string) { o.Note(message) }
+func (o tolerant) Warn(w param.Warning) { o.Note(w.Message) }
 
 func TestCheckpointsOfClientsAreLimited(t *testing.T) {
 	c := newCluster(t, 0)

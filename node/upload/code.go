@@ -44,8 +44,8 @@ func (s *Session) provideCode(ctx context.Context, j *job.Job) (u job.Upload, er
 	u.Path = artifact.CodeFile
 	u.Name, err = s.upload(ctx, file, []string{file})
 	if param.KindOf(err) == param.Full { // the nodes check that their files are the same
-		s.observer.Warn(fmt.Sprintf("the nodes read %s themselves, so do not change it while the job runs. "+
-			"It cannot be uploaded, because %v", files[0], err))
+		s.observer.Warn(param.Warningf("not_uploaded", "the nodes read %s themselves, so do not change it while the "+
+			"job runs. It cannot be uploaded, because %v", files[0], err))
 		return job.Upload{}, nil
 	}
 	if err != nil {

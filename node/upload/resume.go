@@ -56,7 +56,7 @@ func (s *Session) SendCheckpoints(ctx context.Context, j *job.Job) (latest *chec
 		}
 	}
 	for _, err := range damaged {
-		s.observer.Warn("skipping a corrupt checkpoint: " + err.Error())
+		s.observer.Warn(param.Warningf("checkpoint_unused", "skipping a corrupt checkpoint: %v", err))
 	}
 	if len(damaged) > 0 && len(sent)+len(there) == 0 && !j.Publishes() {
 		return nil, param.Errorf(param.Invalid, "no checkpoint to resume from in %s: all are corrupt; "+

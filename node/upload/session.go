@@ -29,7 +29,7 @@ type Observer interface {
 	// Progress is called often while an input is read.
 	Progress(doing, path string, done, total Size)
 	Note(message string)
-	Warn(message string)
+	Warn(param.Warning)
 }
 
 // Session prepares the jobs of one command for a cluster. Its uploads are not evicted until it is closed.
@@ -186,7 +186,7 @@ func (s *Session) warnOfUnreachable(ctx context.Context, role string) {
 	}
 	for _, reason := range s.Unreachable(ctx, role) {
 		s.warned = true
-		s.observer.Warn(reason)
+		s.observer.Warn(param.Warningf("unreachable_node", "%s", reason))
 	}
 }
 
@@ -230,8 +230,8 @@ func (s *Session) explain(err error, in input, without []*parleyv1.NodeReport) e
 	path, full := in.source.Path, param.KindOf(err) == param.Full
 	switch {
 	case len(without) == 0 && (full || errors.Is(err, fs.ErrPermission)):
-		s.observer.Warn(fmt.Sprintf("the job reads the nodes' own %s, which may differ from that of this machine. "+
-			"That cannot be uploaded, because %v", path, err))
+		s.observer.Warn(param.Warningf("not_uploaded", "the job reads the nodes' own %s, which may differ from that "+
+			"of this machine. That cannot be uploaded, because %v", path, err))
 		return nil
 	case !full:
 		return fmt.Errorf("cannot upload %s: %w", path, err)

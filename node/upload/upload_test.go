@@ -79,8 +79,8 @@ func (c *cluster) Progress(doing, _ string, done, total Size) {
 	}
 }
 
-func (c *cluster) Note(message string) { c.notes += message }
-func (c *cluster) Warn(message string) { c.Error(message) }
+func (c *cluster) Note(message string)  { c.notes += message }
+func (c *cluster) Warn(w param.Warning) { c.Error(w) }
 
 func (c *cluster) expect(err error, message string) {
 	c.Helper()

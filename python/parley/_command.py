@@ -8,7 +8,7 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
-from ._errors import ParleyError, error_of, warn
+from ._errors import ParleyError, error_of, warn_printed
 from ._process import execute
 from ._progress import Progress, can_redraw
 from ._scratch import StrPath
@@ -34,7 +34,7 @@ def run(
     *arguments: StrPath,
     progress: bool = False,
     scratch: Path | None = None,
-    on_warning: Callable[[str], None] = warn,
+    on_warning: Callable[[str], None] = warn_printed,
     accept: int = 0,
     cores: int | None = None,
     own_python: bool = False,

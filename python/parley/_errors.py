@@ -26,7 +26,7 @@ class ClusterError(ParleyError, ConnectionError):
 class ParleyWarning(UserWarning):
     """The operation succeeded, but its result may not be what you intended."""
 
-    #: The code of a warning of report.json, which docs/reference/warnings.md explains. Other warnings have None.
+    #: The code of a warning of the command, which docs/reference/warnings.md explains. Other warnings have None.
     code: str | None = None
 
 
@@ -48,6 +48,14 @@ def warn(text: str, code: str | None = None) -> None:
     warning.code = code
     warnings.warn(warning, stacklevel=level)
     issued.add(subject)  # This is not reached if warnings are errors, so every fit of a search fails alike.
+
+
+def warn_printed(line: str) -> None:
+    """Issue a message that the command has printed, with its code if it has one."""
+    if coded := re.fullmatch(r"warning \((\w+)\): (.*)", line):
+        warn(coded[2], coded[1])
+    else:
+        warn(line)
 
 
 def _issued_in_loop(frame: FrameType | None) -> set[str]:

@@ -10,7 +10,7 @@ import numpy as np
 import pyarrow as pa
 
 from . import _command
-from ._errors import UNMET, InputError, ParleyError, warn
+from ._errors import UNMET, InputError, ParleyError, warn, warn_printed
 from ._scratch import StrPath
 from ._table import column_of, content_of
 
@@ -70,7 +70,7 @@ def evaluation_of(arguments: Sequence[StrPath], scratch: Path, own_python: bool 
         warn(warning["message"], warning["code"])
     for text in printed:
         if not any(w["message"] in text for w in result["warnings"]):
-            warn(text)
+            warn_printed(text)
     failed = [_describe(r) for r in result.get("requirements", []) if not r["passed"]]
     if failed:
         error = RequirementError(f"requirement not met: {', '.join(failed)}")

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, Literal, overload
 
 from . import _command
-from ._errors import UNMET, InputError, ParleyError, warn
+from ._errors import UNMET, InputError, ParleyError, warn, warn_printed
 from ._job import Job
 from ._model import Model, version_directory
 from ._scratch import StrPath, scratch_directory
@@ -256,4 +256,4 @@ def _issue_warnings(reported: list[dict[str, str]], printed: list[str], scratch:
         warn(warning["message"], warning["code"])
     for text in printed:
         if not any(warning["message"] in text for warning in reported):
-            warn(text)
+            warn_printed(text)

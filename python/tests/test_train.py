@@ -110,8 +110,9 @@ def test_resume_finds_the_result_of_the_same_rows(matrix):
     X, y = matrix
     job = {"data": {"train": matrix, "test": matrix}, "model": "linear"}
     first = parley.train(job, output="out", resume=True)
-    with pytest.warns(parley.ParleyWarning, match="already finished"):
+    with pytest.warns(parley.ParleyWarning, match="^the job has already finished") as caught:
         assert parley.train(job, output="out", resume=True).report == first.report
+    assert caught[0].message.code == "already_trained"
     for name, message in [("train", "other data"), ("test", "other test data")]:
         with pytest.raises(parley.InputError, match=message):
             parley.train(job, data={name: (X, y + 1)}, output="out", resume=True)

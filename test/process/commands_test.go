@@ -66,7 +66,7 @@ func TestDoubtsBesideJSON(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	o := p.run("train", "job.yaml", "--json", "run={epochs: 2, tolerance: 1e-9}")
-	if o.code != exitDone || !json.Valid([]byte(o.stdout)) || !strings.Contains(o.stderr, "parley: newton has used all of its 2 epochs") {
+	if o.code != exitDone || !json.Valid([]byte(o.stdout)) || !strings.Contains(o.stderr, "parley: warning (not_converged): newton has used all of its 2 epochs") {
 		t.Errorf("%+v", o)
 	}
 }
@@ -259,7 +259,7 @@ func TestPredict(t *testing.T) {
 	p.refused(exitUsage, "none.svm: no such file or directory: correct the path", "predict", "out", "none.svm")
 
 	p.write("wide.svm", "1 1:1\n0 9:1 12:1\n")
-	if o := p.run("predict", "out", "wide.svm"); o.code != exitDone || strings.Count(o.stdout, "\n") != 2 || o.stderr != "parley: 2 values in columns beyond the model's 6 were ignored\n" {
+	if o := p.run("predict", "out", "wide.svm"); o.code != exitDone || strings.Count(o.stdout, "\n") != 2 || o.stderr != "parley: warning (input): 2 values in columns beyond the model's 6 were ignored\n" {
 		t.Errorf("exit code %d\n%s%s", o.code, o.stdout, o.stderr)
 	}
 }

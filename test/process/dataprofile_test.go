@@ -65,7 +65,7 @@ func TestProfileOutputs(t *testing.T) {
 	if o := p.run("data", "profile", "bare.csv"); o.code != exitUsage || !strings.Contains(o.stderr, "looks like data") {
 		t.Errorf("exit code %d, said %q", o.code, o.stderr)
 	}
-	const suspect = "parley: the first line names a column 2020: if the file has no header and that line is data, name the columns with --columns\n"
+	const suspect = "parley: warning (uncertain_header): the first line names a column 2020: if the file has no header and that line is data, name the columns with --columns\n"
 	for args, want := range map[string]string{"years.csv": suspect, "bare.csv --columns age,town": "", "visits.csv": ""} {
 		if o := p.run(append([]string{"data", "profile"}, strings.Fields(args)...)...); o.code != exitDone || o.stderr != want {
 			t.Errorf("%s: exit code %d, said %q, want %q", args, o.code, o.stderr, want)

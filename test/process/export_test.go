@@ -169,7 +169,7 @@ func TestExportZeroBased(t *testing.T) {
 	p.write("train.svm", smallData()+"1 0:1\n")
 	p.ok("train", "job.yaml")
 	o := p.run("model", "export", "out", "--to", "liblinear", "--out", "x")
-	const want = "exported the model to x (liblinear, ...B)\nparley: ... start at 0, ..."
+	const want = "exported the model to x (liblinear, ...B)\nparley: warning (export_incomplete): ... start at 0, ..."
 	if o.code != exitDone || missingLine(o.stderr, want) != "" {
 		t.Errorf("exit code %d\n%s", o.code, o.stderr)
 	}

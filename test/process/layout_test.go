@@ -240,7 +240,7 @@ func TestCacheErrors(t *testing.T) {
 	want := p.trained("data.cache=off")
 	o := p.run("train", "job.yaml", "--force", "--data-dir", "train.svm")
 	if o.code != exitDone || p.report("out").ModelSHA256 != want ||
-		!strings.Contains(o.stderr, "parley: the cache of parsed rows is disabled: cache directory train.svm/cache: cannot be written (not a directory): choose a writable directory, or turn the cache off\n") {
+		!strings.Contains(o.stderr, "parley: warning (cache_disabled): the cache of parsed rows is disabled: cache directory train.svm/cache: cannot be written (not a directory): choose a writable directory, or turn the cache off\n") {
 		t.Errorf("exit code %d: %s", o.code, o.stderr)
 	}
 	for _, limit := range []string{"-1", "NaN", "1e300"} {

@@ -77,7 +77,7 @@ func TestTopics(t *testing.T) {
 	}
 
 	p.write("other.jsonl", `{"body": "xyzzy"}`+"\n"+`{"body": "ice"}`+"\n")
-	if o := p.run("transform", "out", "other.jsonl"); !strings.HasPrefix(o.stdout, "0\t0\n") || o.stderr != "parley: 1 of 2 documents have no terms in the model's vocabulary: their vectors are 0\n" {
+	if o := p.run("transform", "out", "other.jsonl"); !strings.HasPrefix(o.stdout, "0\t0\n") || o.stderr != "parley: warning (input): 1 of 2 documents have no terms in the model's vocabulary: their vectors are 0\n" {
 		t.Errorf("unknown terms: %s%s", o.stdout, o.stderr)
 	}
 
