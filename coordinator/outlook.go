@@ -6,7 +6,7 @@ package coordinator
 // Training is measured in rounds, of which an epoch has plan.PerEpoch and the whole run at most plan.Rounds. It may
 // end sooner, or take longer, in these ways:
 //   - A full-batch Optimizer, or a method with a tolerance, converges. ranges.convergence estimates how close it is,
-//     from 0 to 1. A method may also report its own estimate with each epoch, as Step.Done.
+//     from 0 to 1. A method may also report its own estimate with each epoch, as Step.Done, or have an EndEstimator.
 //   - run.stop ends the job when patience epochs have followed the best one (stopping.best). It has then decided, and
 //     trains up to that epoch again.
 //   - The time limit cuts training (stopping.isCut). In both cases stopping.target is the last round.
@@ -18,7 +18,9 @@ import (
 	"fmt"
 	"time"
 
+	"parley/internal/job/kind"
 	"parley/internal/param"
+	"parley/internal/plan"
 )
 
 // Outlook says how far a job has come, and how long its training or scoring will still take.
@@ -163,9 +165,37 @@ func (t *trainingWorkflow) trainingProgress() (done, whole float64, limit bool) 
 	if stop != nil && t.stopping.decided || t.job.ChosenEpochs() > 0 || t.stopping.isCut() {
 		end = t.stopping.target()
 	}
+	expected := t.stopping.expectedEnd(t.hooks, t.ranges.version())
+	if expected > 0 {
+		return float64(at), float64(min(end, expected)), false
+	}
 	// With run.stop, the end is known once it is decided, or once the patience would outlast run.epochs.
 	mayEndEarly := stop == nil || !t.stopping.decided && t.stopping.best+stop.Patience < t.job.Run.Epochs
 	return float64(at), float64(end), t.converges() && mayEndEarly
+}
+
+// EndEstimator is the hook of a kind whose method usually converges within a few epochs of the first at which it may.
+type EndEstimator interface {
+	// EarliestEnd returns the fewest rounds in which a job can converge, or 0 if it does not end that way.
+	EarliestEnd(*plan.Plan) param.Round
+}
+
+// expectedEnd estimates the rounds of a job with an EndEstimator, and returns 0 for others. A job that has not
+// converged at the given version is expected to take at least one more epoch.
+func (j *earlyStopping) expectedEnd(hooks kind.Hooks, at param.Version) param.Round {
+	p := j.data.plan
+	estimator, ok := hooks.(EndEstimator)
+	if !ok || p == nil || p.Job.ChosenEpochs() > 0 {
+		return 0
+	}
+	earliest := estimator.EarliestEnd(p)
+	switch {
+	case earliest == 0:
+		return 0
+	case j.convergedAt > 0:
+		return j.convergedAt
+	}
+	return min(p.Rounds, max(earliest, param.Round(at)+p.PerEpoch))
 }
 
 // converges reports whether the job may end before its last epoch. ChoosesEpochs says that the model kind chooses
@@ -180,6 +210,13 @@ func (d *jobContext) converges() bool {
 func (t *trainingWorkflow) describe(o *Status, now time.Time) {
 	o.Converges = t.data.plan != nil && t.converges()
 	o.Stage = t.stage()
+	end := t.stopping.expectedEnd(t.hooks, t.ranges.version())
+	if end > 0 { // the limit would be several times as much
+		perEpoch := t.data.plan.PerEpoch
+		o.Rounds = end
+		o.Epochs = int((end + perEpoch - 1) / perEpoch)
+		o.Epoch = min(o.Epoch, o.Epochs)
+	}
 	done, whole, limit := t.trainingProgress()
 	switch {
 	// This is the final evaluation, and not the validation of an epoch or a trial, so training is complete.

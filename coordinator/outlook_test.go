@@ -3,6 +3,9 @@ package coordinator
 import (
 	"testing"
 	"time"
+
+	"parley/internal/param"
+	"parley/internal/plan"
 )
 
 // TestPace: what a job did before it was resumed or rolled back says nothing of its speed, and a job that stands
@@ -42,5 +45,34 @@ func TestStallDoesNotRaiseTheTimeLeft(t *testing.T) {
 	p.note(at(65), 51)
 	if p.note(at(66), 61); p.until(at(66), 131) != 7*time.Second {
 		t.Errorf("%v are left, want 7s", p.until(at(66), 131))
+	}
+}
+
+// endsAfter is an EndEstimator with a number of epochs.
+type endsAfter param.Round
+
+func (e endsAfter) EarliestEnd(p *plan.Plan) param.Round { return param.Round(e) * p.PerEpoch }
+
+// TestExpectedEnd: a job with an EndEstimator has a time left, and plans its expected rounds instead of the limit.
+func TestExpectedEnd(t *testing.T) {
+	f := start(t, parse(t, "run.epochs=100"), 1, 1)
+	f.run(Training)
+	f.settle()
+	flow := f.training()
+	flow.hooks = endsAfter(3)
+	flow.job.Model.Tolerance = 1e-3
+	perEpoch := f.data.plan.PerEpoch
+	for epoch, want := range []int{3, 3, 3, 4, 5} {
+		for i := range f.ranges.status {
+			f.ranges.status[i].Version = param.Version(perEpoch) * param.Version(epoch)
+		}
+		f.pass(time.Second)
+		s := f.Status(f.now)
+		if s.Epochs != want || s.Rounds != param.Round(want)*perEpoch {
+			t.Errorf("after epoch %d, %d epochs of %d rounds are planned, want %d", epoch, s.Epochs, s.Rounds, want)
+		}
+		if epoch >= 2 && s.Left != time.Second {
+			t.Errorf("after epoch %d, %v are left, want the second of one epoch", epoch, s.Left)
+		}
 	}
 }

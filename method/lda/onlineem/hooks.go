@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"parley/internal/job"
+	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/plan/choice"
 	"parley/internal/plan/scaling"
@@ -32,6 +33,18 @@ func (Hooks) EpochCost(p *plan.Plan, _ int64) choice.EpochCost {
 	terms := min(float64(p.Train.Columns), scaling.Distinct(2*perRow, float64(j.Run.Batch)))
 	return choice.EpochCost{Nanos: choice.Values(p) * (valueNanos + float64(topics*topicNanos)),
 		Bytes: float64(p.PerEpoch) * terms * (termBytes + min(topics, mostEntries))}
+}
+
+// EarliestEnd implements coordinator.EndEstimator. The first pass that can find convergence is the second one, or the
+// one that has the round minRounds. The last pass follows it.
+func (Hooks) EarliestEnd(p *plan.Plan) param.Round {
+	j := p.Job
+	if j.Model.Tolerance == 0 || j.Run.Stop != nil || j.IsStream() {
+		return 0
+	}
+	m := Method{Job: j, PerEpoch: int64(p.PerEpoch)}
+	passes := max(2, m.minRounds()/m.PerEpoch+1) + 1
+	return param.Round(passes) * p.PerEpoch
 }
 
 // By default a pass has topicRounds rounds. It has fewer if a round would have under leastRoundRows rows, and more if a

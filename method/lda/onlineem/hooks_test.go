@@ -4,8 +4,10 @@ import (
 	"testing"
 
 	"parley/internal/job"
+	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/plan/choice"
+	"parley/method/lda"
 )
 
 // TestRangesOfTermsSuitTheCores: one range is the tail's, and the cores can share the others evenly.
@@ -48,6 +50,29 @@ func TestWorkersDivideTheRound(t *testing.T) {
 		got, _ := choice.Of(Hooks{}, plan.New(j, train))
 		if round := got.Run.Workers * got.Run.Batch; got.Run.Workers != c.workers || round < c.round*8/10 || round > c.round*12/10 {
 			t.Errorf("%+v: %d workers with batches of %d", c, got.Run.Workers, got.Run.Batch)
+		}
+	}
+}
+
+// TestEarliestEnd steps the servers' own rule with a loss that never falls.
+func TestEarliestEnd(t *testing.T) {
+	const topics = 20
+	j, err := job.Parse("job.yaml", []byte("{data: a.svm, model: {kind: lda, topics: 20}, output: out}"), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	newTail := func() lda.Tail { return lda.TailOf(make([]float32, lda.TailSize(topics)), topics) }
+	for _, perEpoch := range []param.Round{1, 4, 16, 1000} {
+		m := Method{Job: j, PerEpoch: int64(perEpoch)}
+		tail := newTail()
+		var rounds param.Round
+		for ; tail.Progress[lda.Phase] != lda.Done; rounds++ {
+			next := newTail()
+			m.advance(next, tail, newTail(), int64(rounds))
+			tail = next
+		}
+		if got := (Hooks{}).EarliestEnd(&plan.Plan{Job: j, PerEpoch: perEpoch}); got != rounds {
+			t.Errorf("with %d rounds in a pass, the estimate is %d, but training ends after %d", perEpoch, got, rounds)
 		}
 	}
 }
