@@ -81,7 +81,7 @@ func (t *trainingWorkflow) planAfter(scores []Score) *plan.Plan {
 func (t *trainingWorkflow) searchFrom(scores []Score) (news []Event) {
 	search := &t.trials
 	// There is no search, or it is over.
-	if search.initialPlan == nil || len(search.scores) > 0 && !t.inTrial() {
+	if search.initialPlan == nil || (len(search.scores) > 0 || search.isStandIn(t.job)) && !t.inTrial() {
 		return nil
 	}
 	step := search.step(scores)
@@ -106,11 +106,17 @@ func (t *trainingWorkflow) searchFrom(scores []Score) (news []Event) {
 	search.logged = len(step.Tried)
 	// chosen lists all settings that were chosen automatically.
 	t.planner.chosen = append(slices.Clip(t.planner.chosen), step.Decisions...)
-	if len(scores) == 0 && !t.inTrial() { // the job needs no trials
+	// The job needs no trials. If it has taken a linear model from model.start_from, SavedPlan still needs that plan.
+	if len(scores) == 0 && !t.inTrial() && !search.isStandIn(t.job) {
 		search.initialPlan = nil
 		t.restartJob = nil
 	}
 	return news
+}
+
+// isStandIn reports whether j is a linear model that the search has put in place of the requested kind.
+func (t *trialSearch) isStandIn(j *job.Job) bool {
+	return t.initialPlan != nil && j.Model.Kind != t.initialPlan.Job.Model.Kind
 }
 
 // SavedPlan returns the plan that describes the saved model. That is normally Plan. If the hyperparameter search has
@@ -118,7 +124,7 @@ func (t *trainingWorkflow) searchFrom(scores []Score) (news []Event) {
 // requested kind that they are saved as.
 func (m *Machine) SavedPlan() (p *plan.Plan, linear bool) {
 	t, ok := m.flow.(*trainingWorkflow)
-	if !ok || t.trials.initialPlan == nil || m.job.Model.Kind == t.trials.initialPlan.Job.Model.Kind {
+	if !ok || !t.trials.isStandIn(m.job) {
 		p := *m.data.plan
 		p.Job = m.planner.asSaved(m.job, ok && t.refitSkipped) // with the penalty that was found
 		return &p, false

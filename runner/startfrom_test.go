@@ -355,3 +355,18 @@ func TestWarmStartWithAPenaltyKeepsTheEarlierModel(t *testing.T) {
 	f.write("rows.csv", visits(300, 1300)) // so few rows for each weight that a linear model fits its own ones better
 	f.refuses(ofJob("model.start_from=null", "model.init=out", "data.holdout=0.2").into("held"), "many of the held-out rows")
 }
+
+// TestStartFromNetworkThatIsLinear: a job that takes over the choice of a linear model runs no trial, and still saves
+// a network.
+func TestStartFromNetworkThatIsLinear(t *testing.T) {
+	f := newFixture(t)
+	for _, kind := range []string{"mlp", "wide_deep"} {
+		for _, data := range [][]string{nil, {"data.holdout=0.2", "data.refit=true"}} {
+			overrides := append(data, "model.kind="+kind)
+			f.train(ofJob(overrides...).forced())
+			next := f.train(ofJob(append(overrides, "model.start_from=out", "output=next")...).forced())
+			f.equal("a linear model is taken over", next.Report.StartFrom.Searched.Linear, true)
+			f.equal("the saved kind", next.Trained.Model.Kind, kind)
+		}
+	}
+}
