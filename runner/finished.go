@@ -26,7 +26,8 @@ func (s *submission) finishedResult(report *artifact.Report) (*Result, error) {
 	if err := s.checkHasFolds(report); err != nil {
 		return nil, err
 	}
-	s.warnf("the job has already finished in %s; --force trains it again", access.ShortPath(s.job.Output))
+	s.warnf("already_trained", "the job has already finished in %s; --force trains it again",
+		access.ShortPath(s.job.Output))
 	return &Result{Job: s.job, Report: report, Trained: trainedJob(s.job.Output)}, nil
 }
 
@@ -212,7 +213,7 @@ func (r *run) dataChanged(ctx context.Context, j *job.Job, s job.Source, hash ar
 	if moved {
 		return false, err
 	}
-	r.warnf("%s was not read again: if its rows have changed since the job ran, train again with --force",
-		s.Path)
+	r.warnf("rows_not_compared", "%s was not read again: if its rows have changed since the job ran, "+
+		"train again with --force", s.Path)
 	return false, ctx.Err()
 }

@@ -67,8 +67,9 @@ func (s *submission) namesakeState(ctx context.Context, id string) (namesakeStat
 	case s.job.Publishes() && (err != nil || isOutdated(s.history, s.job, report)):
 		return supersededNamesake, nil // if the rows are the same after all, no version is added
 	case err != nil:
-		s.warnf("job %s has finished, and this machine cannot tell whether the rows of %s have changed since: if they "+
-			"have, give --once another name. The cause is: %v", id, s.job.Data.Train.Path.String(), err)
+		s.warnf("rows_not_compared", "job %s has finished, and this machine cannot tell whether the rows of %s have "+
+			"changed since: if they have, give --once another name. The cause is: %v",
+			id, s.job.Data.Train.Path.String(), err)
 	case same:
 	case s.Force || s.job.Publishes():
 		s.notef("--once %s: the rows have changed since job %s, so they are trained again", s.Once, id)

@@ -126,7 +126,7 @@ func (s *submission) plan(ctx context.Context) (_ *Result, err error) {
 	s.found = situation{force: s.Force, resume: s.Resume, stored: s.stored,
 		stream: j.IsStream(), publishes: j.Publishes(), checkpoints: j.Run.Checkpoint.Interval() > 0}
 	if j.IsStream() && s.Force && s.stored {
-		s.warnf("the stream continues despite --force: parley train --force starts it from scratch")
+		s.warnf("force_ignored", "the stream continues despite --force: parley train --force starts it from scratch")
 	}
 	if !s.stored { // a resumed job gets its parameters from the checkpoint
 		_, err := s.applyWarmStart(ctx, j)
@@ -168,7 +168,7 @@ func (s *submission) upload(ctx context.Context) error {
 	s.sent, err = s.cluster.uploads.SendCheckpoints(ctx, s.job)
 	s.Observer.Idle()
 	if s.Cluster.standing() && param.KindOf(err) == param.Full {
-		s.warnf("the job resumes from the cluster's own checkpoint, or else starts over: %v", err)
+		s.warnf("checkpoint_unused", "the job resumes from the cluster's own checkpoint, or else starts over: %v", err)
 		return nil
 	}
 	return access.Unreachable(err)
