@@ -204,6 +204,9 @@ func (t *trainingWorkflow) describe(o *Status, now time.Time) {
 	}
 }
 
+// StageStopping is the Stage of a job that was asked to stop, and has not ended yet.
+const StageStopping = "writing a final checkpoint"
+
 // stage returns Outlook.Stage.
 func (t *trainingWorkflow) stage() string {
 	switch {

@@ -491,8 +491,11 @@ func TestStopWithCheckpoint(t *testing.T) {
 	g := running(t)
 	g.reach(4)
 	g.Stop(g.now, "enough")
+	if stage := g.Status(g.now).Stage; stage != StageStopping {
+		t.Errorf("the stage is %q", stage)
+	}
 	g.pass(16 * time.Second)
-	if g.Phase() != Stopped || g.Newest() != nil {
+	if g.Phase() != Stopped || g.Newest() != nil || g.Status(g.now).Stage != "" {
 		t.Errorf("without: phase %s, newest %+v", g.Phase(), g.Newest())
 	}
 	h := running(t)

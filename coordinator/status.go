@@ -110,6 +110,9 @@ func (m *Machine) Status(now time.Time) Status {
 		m.describeRounds(&s, now)
 	}
 	m.flow.describe(&s, now)
+	if m.checkpoints.stopReason != "" && !m.over() {
+		s.Stage = StageStopping
+	}
 	if m.takeover == nil {
 		s.Activity = m.activity.describe(&s, now)
 	}

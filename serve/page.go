@@ -18,23 +18,39 @@ var web embed.FS
 // home serves the web page to browsers. KServe's client uses the same path as a liveness check.
 func home(w http.ResponseWriter, q *http.Request) error {
 	w.Header().Set("Vary", "Accept")
-	if strings.Contains(q.Header.Get("Accept"), "text/html") {
-		return sendFile(w, "try.html")
+	if isBrowser(q) {
+		return sendFile(w, http.StatusOK, "try.html")
 	}
 	sendJSON(w, http.StatusOK, object{"status": "alive"})
 	return nil
 }
 
-func webFile(w http.ResponseWriter, q *http.Request) error { return sendFile(w, q.PathValue("file")) }
+// notFound answers an unknown address.
+func notFound(w http.ResponseWriter, q *http.Request) error {
+	if isBrowser(q) {
+		return sendFile(w, http.StatusNotFound, "missing.html")
+	}
+	return httpErrorf(http.StatusNotFound,
+		"unknown route %.100s: post rows to /v1/models/NAME:predict, /invocations or /v2/models/NAME/infer", q.URL.Path)
+}
 
-func sendFile(w http.ResponseWriter, name string) error {
+// isBrowser reports whether a request asks for a page. Some clients also accept HTML for the rows that they post.
+func isBrowser(q *http.Request) bool {
+	return q.Method != http.MethodPost && strings.Contains(q.Header.Get("Accept"), "text/html")
+}
+
+func webFile(w http.ResponseWriter, q *http.Request) error {
+	return sendFile(w, http.StatusOK, q.PathValue("file"))
+}
+
+func sendFile(w http.ResponseWriter, status int, name string) error {
 	content, err := web.ReadFile("web/" + name)
 	if err != nil {
 		return httpErrorf(http.StatusNotFound, "no such file: %.100q", name)
 	}
 	w.Header().Set("Content-Security-Policy", "default-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
-	send(w, http.StatusOK, []string{mime.TypeByExtension(path.Ext(name))}, content)
+	send(w, status, []string{mime.TypeByExtension(path.Ext(name))}, content)
 	return nil
 }
 

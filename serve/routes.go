@@ -17,9 +17,7 @@ func (s *Server) publicRoutes() map[string]handler {
 		"/{$}": get(home), "/web/{file}": get(webFile),
 		"/ping": healthy, "/health": healthy, "/healthz": healthy, "/readyz": healthy,
 		"/v2/health/live": constant(object{"live": true}), "/v2/health/ready": constant(object{"ready": true}),
-		"/": func(_ http.ResponseWriter, q *http.Request) error {
-			return httpErrorf(http.StatusNotFound, "unknown route %.100s: post rows to /v1/models/NAME:predict, /invocations or /v2/models/NAME/infer", q.URL.Path)
-		},
+		"/": notFound,
 	}
 }
 

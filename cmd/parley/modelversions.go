@@ -59,6 +59,7 @@ Exit codes: 0 success; 1 the output is unavailable; 2 usage error, or the output
 			Rejected:   history.PendingRejection(),
 			MainMetric: report.MainMetric,
 		}
+		r.Earlier, r.EarlierAfter = history.EarlierRejection()
 		if n := len(history.Versions); n > 0 && history.Versions[n-1].Report.Stream != nil {
 			r.StreamRequires = streamRequirements(c.Context(), output, remote)
 		}

@@ -108,6 +108,7 @@ func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *pki.Cal
 	s.config.Logger.Info("job submitted", "job", rec.id, "by", cmp.Or(rec.owner, rec.user))
 	if r.GetResume() {
 		rec.machine.Resume()
+		rec.resumes = s.jobs.interrupted(owner, j)
 	}
 	// The stream job starts from scratch, and ignores the checkpoints in its output.
 	if r.GetRestart() {

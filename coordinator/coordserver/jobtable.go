@@ -150,6 +150,35 @@ func (t *jobTable) checkResume(r *parleyv1.SubmitRequest, owner string, j *job.J
 	return nil
 }
 
+// interrupted returns the job that a new one resumes: the latest with its name and checkpoint location, if that has
+// failed or was stopped. It is empty for a job that publishes, since each of its runs asks to resume.
+func (t *jobTable) interrupted(owner string, j *job.Job) param.JobID {
+	for _, r := range slices.Backward(t.all) {
+		if r.spec == nil || !r.sharesOutput(owner, j) || r.job.Name != j.Name ||
+			r.job.Run.Checkpoint.To != j.Run.Checkpoint.To {
+			continue
+		}
+		if r.outcome.GetFault() != nil && !j.Publishes() {
+			return r.id
+		}
+		break
+	}
+	return ""
+}
+
+// neighbors returns the job that r resumes, and the one that resumes r. Each is empty unless it is in the table.
+func (t *jobTable) neighbors(r *jobRecord) (before, after param.JobID) {
+	for _, other := range t.all {
+		switch {
+		case other.id == r.resumes:
+			before = other.id
+		case other.resumes == r.id:
+			after = other.id
+		}
+	}
+	return before, after
+}
+
 // ofRun returns the job with a client's run ID, or nil. A run ID is a name that the client gives to a submission, so
 // that it may send that twice without starting a second job. An empty one matches no job. Each token has its own IDs,
 // except for jobs with the same output.

@@ -33,6 +33,7 @@ import (
 type jobRecord struct {
 	id        param.JobID // the job's name and a random suffix
 	run       string      // the client's run ID, by which a repeated submission is recognized; may be empty
+	resumes   param.JobID // the failed or stopped job that it continues; may be empty
 	user      string      // the submitter's name, if known
 	owner     string      // the name of the submitter's token; "" without authentication
 	pass      string      // the secret that gives the job's nodes access to its parameters

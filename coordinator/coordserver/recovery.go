@@ -194,6 +194,7 @@ func (r *jobRecord) loadState(dir string) (stored jobStateFile, err error) {
 	// run is the client's run ID, by which a repeated submission is recognized. user names the submitter, and owner
 	// the submitter's token. pass is the secret that gives the job's nodes access to its parameters.
 	r.run = stored.Run
+	r.resumes = stored.Resumes
 	r.user = stored.User
 	r.owner = stored.Owner
 	r.pass = stored.Pass

@@ -131,7 +131,7 @@ func (s *Server) Status(_ context.Context, r *parleyv1.StatusRequest) (*parleyv1
 		}
 		reply.Jobs = append(reply.Jobs, s.driver.statusLocked(rec, now, true))
 		if r.GetHistory() {
-			s.driver.guardLocked(rec, func() { reply.Jobs[0].History = rec.history(now) })
+			s.driver.guardLocked(rec, func() { reply.Jobs[0].History = rec.history(now, s.jobs) })
 		}
 	} else {
 		for i, rec := range s.jobs.all {
@@ -293,8 +293,9 @@ func (r *jobRecord) eventDigest() *report.Digest {
 }
 
 // history returns the job's report.History as JSON.
-func (r *jobRecord) history(now time.Time) []byte {
+func (r *jobRecord) history(now time.Time, jobs *jobTable) []byte {
 	h := report.History{Digest: *r.eventDigest(), Timeline: r.machine.Timeline(now), Timing: r.machine.Timing()}
+	h.Resumes, h.ResumedAs = jobs.neighbors(r)
 	json.Unmarshal(r.outcome.GetScores(), &h.Scores) // most jobs have none
 	return mustMarshal(h)
 }

@@ -42,6 +42,7 @@ const (
 type jobStateFile struct {
 	ID        param.JobID                 // the same as the name of the directory
 	Run       string                      `json:",omitempty"` // the client's run ID
+	Resumes   param.JobID                 `json:",omitempty"` // the job that it continues
 	User      string                      `json:",omitempty"` // the submitter's name
 	Owner     string                      `json:",omitempty"` // the name of the submitter's token
 	Pass      string                      `json:",omitempty"` // the job's secret; versions up to 0.1.0 have none
@@ -115,6 +116,7 @@ func (r *jobRecord) nextWrite(withReplicas bool) (p pendingWrite, changed bool) 
 	state := mustMarshal(jobStateFile{
 		ID:        r.id,
 		Run:       r.run,
+		Resumes:   r.resumes,
 		User:      r.user,
 		Owner:     r.owner,
 		Pass:      r.pass,

@@ -1,6 +1,7 @@
 package coordserver
 
 import (
+	"encoding/json"
 	"errors"
 	"log/slog"
 	"os"
@@ -105,6 +106,27 @@ func TestFileAndStopReasonAreStored(t *testing.T) {
 	outcome := panics.Must(loadOutcome(filepath.Join(config.Dir, id)))
 	if status.GetFile() != j.Origin.Text || outcome.GetStopReason() != "enough" || outcome.NoCheckpoint == nil {
 		t.Errorf("file %q, outcome %v", status.GetFile(), outcome)
+	}
+}
+
+func TestResumedJobsNameEachOther(t *testing.T) {
+	config := Config{Node: "c", Leader: func() (string, bool) { return "", true }, Limits: coordinator.DefaultLimits,
+		Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)}
+	s := New(config)
+	var ids []string
+	for _, resume := range []bool{false, false, true, true} {
+		id := panics.Must(s.Submit(t.Context(), &parleyv1.SubmitRequest{Spec: testJob(t).Canonical(), Resume: resume})).GetJob()
+		panics.Must(s.Stop(t.Context(), &parleyv1.StopRequest{Job: id, Reason: "enough"}))
+		ids = append(ids, id)
+	}
+	s.writer.writeAll(true)
+	s = New(config)
+	for i, want := range [][2]string{{"", ""}, {"", ids[2]}, {ids[1], ids[3]}, {ids[2], ""}} {
+		status := panics.Must(s.Status(t.Context(), &parleyv1.StatusRequest{Job: ids[i], History: true})).GetJobs()[0]
+		var h struct{ Resumes, ResumedAs string }
+		if err := json.Unmarshal(status.GetHistory(), &h); err != nil || [2]string{h.Resumes, h.ResumedAs} != want {
+			t.Errorf("job %d: %+v, %v; want %q", i, h, err, want)
+		}
 	}
 }
 

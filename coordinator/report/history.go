@@ -20,6 +20,7 @@ import (
 	"parley/coordinator"
 	"parley/internal/artifact"
 	"parley/internal/numeric/metric"
+	"parley/internal/param"
 	"parley/internal/plan"
 )
 
@@ -32,6 +33,9 @@ type History struct {
 	Timing coordinator.Timing
 	// Scores is the result of the function Scores, or nil.
 	Scores *metric.Histogram `json:",omitempty"`
+	// Resumes is the job that this one continues, and ResumedAs the one that continues it. Each is empty unless the
+	// cluster has such a job.
+	Resumes, ResumedAs param.JobID `json:",omitempty"`
 }
 
 // Digest summarizes the events of a job. The zero value is that of none.
@@ -105,6 +109,23 @@ func (d *Digest) Add(e artifact.Event, routine bool) {
 // Replay is Add for an event that was stored, which does not say whether it is routine. It counts as routine if it has
 // the metrics of an epoch, as opposed to those of the trained model.
 func (d *Digest) Replay(e artifact.Event) { d.Add(e, e.OfEpoch()) }
+
+// Prepend adds the points of an earlier job's curves that come before those of d, up to the epoch last. It reports
+// whether there were any. The curves may then exceed maxPoints, so the digest must get no further events.
+func (d *Digest) Prepend(earlier Digest, last int) (added bool) {
+	for name, c := range earlier.Curves {
+		end := float64(last + 1)
+		if own := d.Curves[name]; own != nil && len(own.Points) > 0 {
+			end = own.Points[0][0]
+		}
+		before := slices.DeleteFunc(slices.Clone(c.Points), func(p [2]float64) bool { return p[0] >= end })
+		if len(before) > 0 {
+			d.curve(name).Points = append(before, d.curve(name).Points...)
+			added = true
+		}
+	}
+	return added
+}
 
 // curve returns the curve with a name, which it creates if necessary.
 func (d *Digest) curve(name string) *Curve {

@@ -122,6 +122,8 @@ func (s *EarlyStopping) HigherIsBetter() bool { return HigherIsBetter(s.Metric) 
 // HigherIsBetter reports whether larger values of a metric are better.
 func HigherIsBetter(name string) bool {
 	_, name = metric.CutTarget(name)
-	higher := []string{"accuracy", "auc", "precision", "recall", "f1", "r2", "d2", "explained", "ndcg_at_1", "ndcg_at_5", "ndcg_at_10", "recall_at_10"}
-	return slices.Contains(higher, strings.TrimPrefix(name, "popularity_"))
+	name = strings.TrimPrefix(strings.TrimPrefix(name, "popularity_"), "weighted_")
+	higher := []string{"accuracy", "auc", "pr_auc", "precision", "recall", "f1", "r2", "d2", "explained",
+		"ndcg_at_1", "ndcg_at_5", "ndcg_at_10", "recall_at_10"}
+	return slices.Contains(higher, name)
 }

@@ -124,6 +124,27 @@ func (p *clusterView) filter(all []Job) (found []*Job) {
 	return found
 }
 
+// Badge is the word for the job's state on the pages. It is the phase, unless that would mislead.
+func (j *Job) Badge() string {
+	switch {
+	case j.Rejected():
+		return rejectedState
+	case j.Stopping():
+		return "stopping"
+	case j.LacksNode():
+		return string(coordinator.Waiting)
+	}
+	return j.Phase
+}
+
+// Stopping reports whether the job was asked to stop, and waits for its final checkpoint.
+func (j *Job) Stopping() bool { return j.Stage == coordinator.StageStopping }
+
+// LacksNode reports whether the job has begun, and stands still until a node joins the cluster.
+func (j *Job) LacksNode() bool {
+	return j.Owner == "cluster" && !j.Over() && coordinator.Phase(j.Phase) != coordinator.Queued
+}
+
 // state returns the job's badge if it is queued or over, and otherwise "running".
 func (j *Job) state() string {
 	if j.Over() || coordinator.Phase(j.Phase) == coordinator.Queued {

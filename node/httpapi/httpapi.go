@@ -125,9 +125,7 @@ func New(c Config) http.Handler {
 	for _, r := range append(a.routes(), a.pages()...) {
 		mux.HandleFunc(r.pattern, a.authorize(r))
 	}
-	mux.HandleFunc("/", func(w http.ResponseWriter, q *http.Request) {
-		problem(w, http.StatusNotFound, "no such endpoint: "+q.Method+" "+q.URL.Path)
-	})
+	mux.HandleFunc("/", notFound)
 	return a.metrics.count(a.guard(mux))
 }
 

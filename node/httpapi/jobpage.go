@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"crypto/rand"
 	"encoding/json"
 	"net/http"
@@ -24,6 +25,7 @@ type jobView struct {
 	History report.History
 	Result  *jobResult // of a training job that is done
 
+	Joined      bool // the curves include those of the jobs that this one resumes
 	Nodes       []jobNode
 	Model       *modelView
 	File        string
@@ -53,7 +55,27 @@ func (a *api) jobPage(w http.ResponseWriter, q *http.Request) {
 		return
 	}
 	p.Nodes = nodesOf(p.Job.ID, p.History.Timing, s.Members)
+	a.joinCurves(q.Context(), p)
 	show(w, http.StatusOK, "job.html", p)
+}
+
+// joinCurves completes the curves of a resumed job by those of the jobs before it, as far as these can be had.
+func (a *api) joinCurves(ctx context.Context, p *jobView) {
+	const most = 8 // each is a call to the coordinator, with every refresh of the page
+	ctx, cancel := context.WithTimeout(ctx, coordinatorTimeout)
+	defer cancel()
+	id := p.History.Resumes
+	for n := 0; n < most && id != "" && p.Job.Round > 0; n++ {
+		var earlier report.History
+		j, err := a.Reporter.Job(ctx, string(id))
+		if err != nil || json.Unmarshal(j.History, &earlier) != nil {
+			return
+		}
+		if p.History.Prepend(earlier.Digest, p.Job.Epoch) {
+			p.Joined = true
+		}
+		id = earlier.Resumes
+	}
 }
 
 func (a *api) filePage(w http.ResponseWriter, q *http.Request)  { a.showFile(w, q, "file") }
@@ -84,7 +106,7 @@ func (p *jobView) MayStop() bool {
 
 // MayResume reports whether the job can be resumed by the viewer.
 func (p *jobView) MayResume() bool {
-	return p.MayChange() && p.Job.isInterrupted() && !p.Job.Publishes()
+	return p.MayChange() && p.Job.isInterrupted() && !p.Job.Publishes() && p.History.ResumedAs == ""
 }
 
 // ResumesByCommand reports whether the job can be resumed, but not over HTTP.
@@ -111,11 +133,35 @@ func (p *jobView) Warnings() (all []string) {
 	return all
 }
 
-// Failures returns the latest groups of failure events.
-func (p *jobView) Failures() []*report.EventGroup {
-	const most = 3
-	all := slices.DeleteFunc(slices.Clone(p.History.Groups), func(g *report.EventGroup) bool { return g.Last().Kind != artifact.EventFailure })
-	return all[:min(len(all), most)]
+// failureSummary is what the top of a job's page says of its failures.
+type failureSummary struct {
+	Events  []artifact.Event // the latest failures and the last recovery from one, oldest first
+	Omitted int              // the other failures
+}
+
+// Failures returns the latest failures of the latest groups, so that a recurring one does not hide the others.
+func (p *jobView) Failures() (s failureSummary) {
+	const mostGroups, mostEach = 3, 3
+	var groups int
+	var recovery artifact.Event
+	for _, g := range p.History.Groups {
+		switch last := g.Last(); {
+		case last.Kind == artifact.EventRecovery && last.Time.After(recovery.Time):
+			recovery = last
+		case last.Kind == artifact.EventFailure:
+			s.Omitted += g.Count
+			groups++
+			if groups <= mostGroups {
+				s.Events = append(s.Events, g.Latest[max(0, len(g.Latest)-mostEach):]...)
+			}
+		}
+	}
+	s.Omitted -= len(s.Events)
+	if slices.ContainsFunc(s.Events, func(e artifact.Event) bool { return !e.Time.After(recovery.Time) }) {
+		s.Events = append(s.Events, recovery)
+	}
+	slices.SortStableFunc(s.Events, func(a, b artifact.Event) int { return a.Time.Compare(b.Time) })
+	return s
 }
 
 // longWait is the shortest wait, in seconds, that is shown. During training a job always waits for some node.

@@ -89,7 +89,7 @@ func (p *jobView) Diagnosis() string {
 	if p.keepsUp() {
 		return "Training is not the bottleneck: it has kept up with the rows that were read from the stream."
 	}
-	if s := p.History.Timing.Straggler(); s != nil && s.Excess != "" {
+	if s := stragglerOf(p.History.Timing); s != nil {
 		return fmt.Sprintf("Worker %d on node %s is the straggler: the others spend %s of each round waiting for it. Its extra time goes into %s.", s.Worker, s.Node, percent(s.Share), stepAdvice[s.Excess])
 	}
 	var sum stepTimes
@@ -100,7 +100,26 @@ func (p *jobView) Diagnosis() string {
 		return ""
 	}
 	largest := slices.Index(sum[:], slices.Max(sum[:]))
-	return fmt.Sprintf("No worker holds up the others. %s of the time goes into %s.", percent(float64(sum[largest])/float64(sum.total())), stepAdvice[steps[largest]])
+	verdict := "No worker holds up the others."
+	if isOnOneNode(p.History.Timing) {
+		verdict = "All workers are on one node."
+	}
+	share := percent(float64(sum[largest]) / float64(sum.total()))
+	return fmt.Sprintf("%s %s of the time goes into %s.", verdict, share, stepAdvice[steps[largest]])
+}
+
+// stragglerOf returns the worker that the others wait for, or nil. A job on one node has none: its workers take turns
+// on the same cores, so the node is not to blame.
+func stragglerOf(t coordinator.Timing) *coordinator.Straggler {
+	s := t.Straggler()
+	if s == nil || s.Excess == "" || isOnOneNode(t) {
+		return nil
+	}
+	return s
+}
+
+func isOnOneNode(t coordinator.Timing) bool {
+	return !slices.ContainsFunc(t.Workers, func(w coordinator.WorkerTiming) bool { return w.Node != t.Workers[0].Node })
 }
 
 // keepsUp reports whether a stream job is limited by its source. The breakdown of a round's time then says nothing
@@ -144,10 +163,10 @@ func nodesOf(id string, timing coordinator.Timing, members []Member) (list []job
 			nodes[node], sums[node] = n, sum
 		}
 	}
-	straggler := timing.Straggler()
+	straggler := stragglerOf(timing)
 	for _, node := range byWaiting(sums) {
 		n, sum := nodes[node], sums[node]
-		n.Node, n.Straggler = string(node), straggler != nil && straggler.Excess != "" && straggler.Node == node
+		n.Node, n.Straggler = string(node), straggler != nil && straggler.Node == node
 		for step := 0; step < len(steps) && sum.total() > 0; step++ {
 			n.Shares = append(n.Shares, float64(sum[step])/float64(sum.total()))
 		}

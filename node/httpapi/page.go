@@ -89,6 +89,16 @@ func (a *api) showProblem(w http.ResponseWriter, q *http.Request, name string, e
 	show(w, code, name, p)
 }
 
+// notFound answers an unknown address: a browser with a page, and a program with a problem. It needs no token, so the
+// page does not name the node.
+func notFound(w http.ResponseWriter, q *http.Request) {
+	if strings.Contains(q.Header.Get("Accept"), "text/html") && !strings.HasPrefix(q.URL.Path, "/v1/") {
+		show(w, http.StatusNotFound, "missing.html", nil)
+		return
+	}
+	problem(w, http.StatusNotFound, "no such endpoint: "+q.Method+" "+q.URL.Path)
+}
+
 func show(w http.ResponseWriter, code int, name string, data any) {
 	var b bytes.Buffer
 	if err := templates().ExecuteTemplate(&b, name, data); err != nil {

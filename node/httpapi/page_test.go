@@ -119,6 +119,61 @@ func TestJobPage(t *testing.T) {
 	checkText(t, ask(f.handler(), "GET", "/jobs/j-1", "").Body.String(), `!id="stop"`, `id="resume"`, "!Waiting for", "!Time left", "!data-live")
 }
 
+func TestJobThatStandsStill(t *testing.T) {
+	f := cluster()
+	pages := func() string {
+		f.status.Jobs = []Job{f.job}
+		return ask(f.handler(), "GET", "/", "").Body.String() + ask(f.handler(), "GET", "/jobs/j-1", "").Body.String()
+	}
+	f.job.Owner, f.job.Why = "cluster", "waits for a node with the role trainer"
+	checkText(t, pages(), `class="phase waiting"`, `!class="phase training"`, ">waits for a node with the role trainer</div>")
+	f.job.Stage = coordinator.StageStopping
+	checkText(t, pages(), `class="phase stopping"`, `!class="phase waiting"`, "data-now>Stop now<", `id="stopping"`)
+}
+
+func TestFailuresOnPage(t *testing.T) {
+	f := cluster()
+	add := func(second int, kind, message string) (failures string) {
+		f.addEvent(fmt.Sprintf(`{"time":"2026-11-28T20:00:%02dZ","kind":%q,"message":%q}`, second, kind, message))
+		_, page, _ := strings.Cut(ask(f.handler(), "GET", "/jobs/j-1", "").Body.String(), `id="failures">`)
+		failures, _, _ = strings.Cut(page, "</p>")
+		return regexp.MustCompile("<.*?>").ReplaceAllString(strings.ReplaceAll(failures, "<br>", "|"), "")
+	}
+	add(1, "failure", "node n4 was lost")
+	checkText(t, add(2, "failure", "node n5 was lost"), "node n3 was lost", "n4 was lost|", "n5", "!Recovered", "!Other")
+	checkText(t, add(2, "recovery", "training resumed"), "n5 was lost|Recovered")
+	checkText(t, add(4, "failure", "node n6 was lost"), "n5 was lost|Recovered at 20:00:02: training resumed|Failure at")
+	add(5, "failure", "node n7 was lost")
+	checkText(t, add(6, "failure", "node n8 was lost"), "!n5", "Other failures: ")
+}
+
+// TestResumedJobs shows the last of three jobs, each of which has begun an epoch before the end of the one before it.
+func TestResumedJobs(t *testing.T) {
+	f := cluster()
+	f.jobs = map[string]*Job{}
+	ids := []param.JobID{"", "a", "b", "c", ""}
+	for i := 1; i <= 3; i++ {
+		h := report.History{Resumes: ids[i-1], ResumedAs: ids[i+1]}
+		for epoch := 2*i - 1; epoch <= 2*i+1; epoch++ {
+			h.Add(artifact.Event{Kind: "epoch", Epoch: &epoch, Metrics: artifact.MetricValues{"loss": float64(10*i + epoch)}}, true)
+		}
+		j := f.job
+		j.ID, j.Phase, j.Epoch = string(ids[i]), "stopped", 2*i+1
+		j.History, _ = json.Marshal(h)
+		f.jobs[j.ID] = &j
+	}
+	checkText(t, ask(f.handler(), "GET", "/jobs/b", "").Body.String(), `resumes <a href="/jobs/a"`, `as <a href="/jobs/c"`, `!id="resume"`)
+	page := ask(f.handler(), "GET", "/jobs/c", "").Body.String()
+	checkText(t, page, `id="resume"`, "include what came before")
+	var losses []string
+	for _, tip := range regexp.MustCompile(`<title>(\d\d)[.0]*</title>`).FindAllStringSubmatch(page, -1) {
+		losses = append(losses, tip[1])
+	}
+	if got := strings.Join(losses, " "); got != "11 12 23 24 35 36 37" {
+		t.Errorf("the curve is %s", got)
+	}
+}
+
 // TestJobCharts draws the history of a job whose second node is slow.
 func TestJobCharts(t *testing.T) {
 	f, h := cluster(), report.History{}
@@ -149,6 +204,9 @@ func TestJobCharts(t *testing.T) {
 	if n := strings.Count(text, "<figure>"); n != 4 {
 		t.Errorf("%d charts", n)
 	}
+	h.Timing.Workers[1].Node = "n1"
+	f.job.History, _ = json.Marshal(h)
+	checkText(t, ask(f.handler(), "GET", "/jobs/j-1", "").Body.String(), "All workers are on one node.", "!straggler")
 }
 
 // TestFiguresByMethod checks the figures whose meaning depends on the method, on the page of a job that is done after 4 epochs.
@@ -240,6 +298,13 @@ func TestPageProblems(t *testing.T) {
 		if w := ask(c.node.handler(), "GET", c.path, ""); w.Code != c.code || !strings.Contains(w.Body.String(), c.has) || !strings.Contains(w.Body.String(), "</html>") {
 			t.Errorf("%s: %d %s", c.path, w.Code, w.Body)
 		}
+	}
+	for path, want := range map[string]string{"/job/j-1": "<h1>No such page", "/v1/job": `"detail":"no such endpoint`} {
+		w := ask(cluster().handler(), "GET", path, "", "Accept: text/html")
+		if w.Code != 404 {
+			t.Errorf("%s: %d", path, w.Code)
+		}
+		checkText(t, w.Body.String(), want, "!n1")
 	}
 	for _, path := range []string{"/web/cluster.html", "/web/", "/web/openapi.json", "/web/..%2fapp.js"} {
 		if w := ask(cluster().handler(), "GET", path, ""); w.Code != 404 {

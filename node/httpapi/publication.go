@@ -20,14 +20,6 @@ func (j *Job) Rejected() bool { return j.Published != nil && !*j.Published }
 // InVersions reports whether the job's model has become a version of its output.
 func (j *Job) InVersions() bool { return j.Published != nil && *j.Published }
 
-// Badge is the word for the job's phase on the pages.
-func (j *Job) Badge() string {
-	if j.Rejected() {
-		return rejectedState
-	}
-	return j.Phase
-}
-
 // ShortRefusal is the list of the requirements that the job's model has failed.
 func (j *Job) ShortRefusal() string {
 	return strings.TrimPrefix(j.Refusal, require.ErrUnmet.Error()+": ")

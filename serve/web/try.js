@@ -40,7 +40,12 @@ function keepDigits(key, value, context) {
 
 async function ask(path, body) {
   const headers = $("token").value ? { Authorization: `Bearer ${$("token").value.trim()}` } : {};
-  const response = await fetch(path, { method: body ? "POST" : "GET", headers, body: JSON.stringify(body) });
+  const request = new Request(path, { method: body ? "POST" : "GET", headers, body: JSON.stringify(body) });
+  const response = await fetch(request).catch(() => null);
+  if (!response?.headers.get("Content-Type")?.includes("json")) { // any other answer is a proxy's
+    const status = response ? ` (status ${response.status})` : "";
+    throw new Error(`The server is not responding${status}. Check that parley serve is running, and try again.`);
+  }
   $("enter").hidden = response.status !== 401;
   const answer = JSON.parse(await response.text(), body?.signature_name === "similar" ? keepDigits : undefined);
   if (!response.ok) throw new Error(answer.error);
@@ -152,21 +157,31 @@ async function showMore(model, prediction, answerOf) {
   }
 }
 
-function showEffects({ of, value, expected, features }) {
+// valuesOf returns the column of values for some features. The model's own values may be standardized, so it has what
+// was entered, and nothing for a derived feature. Only if no field is a feature, as with texts, does it have those.
+function valuesOf(features, row) {
+  const entered = (f) => f.category ?? (Object.hasOwn(row, f.feature) ? String(row[f.feature] ?? "(missing)") : "");
+  return features.some(entered) ? { head: "input", of: entered } : { head: "encoded value", of: (f) => f.value };
+}
+
+function showEffects({ of, value, expected, features }, row) {
+  const values = valuesOf(features, row);
   if (expected !== undefined) {
     say("explained", `The SHAP values of all features take ${of} from ${expected.toPrecision(4)}, as for an average row, to ${value.toPrecision(4)}.`);
-    fill("effects", ["feature", "value", "SHAP value"], features.map((f) => [f.feature, f.category ?? f.value, f.contribution]));
+    const rows = features.map((f) => [f.feature, values.of(f), f.contribution]);
+    fill("effects", ["feature", values.head, "SHAP value"], rows);
     return;
   }
   say("explained", features.length ? `The effect is what a feature adds to ${of}, compared with the same row without it. The contribution is that of parley predict --explain.` : "The row has no feature that the model knows.");
-  fill("effects", ["feature", "value", "effect", "contribution"], features.map((f) => [f.feature, f.value, f.effect, f.contribution]));
+  const rows = features.map((f) => [f.feature, values.of(f), f.effect, f.contribution]);
+  fill("effects", ["feature", values.head, "effect", "contribution"], rows);
 }
 
-async function showPrediction(model, answerOf) {
+async function showPrediction(model, answerOf, row) {
   const { prediction, ...explanation } = await answerOf("explanation");
   await showMore(model, prediction, answerOf);
   say("answer", Array.isArray(prediction) ? model.answers : String(prediction));
-  showEffects(explanation);
+  showEffects(explanation, row);
 }
 
 // showOutputs lists the named outputs of a custom model, and the first elements of its arrays.
@@ -209,7 +224,7 @@ async function predict() {
     return predictions[0];
   };
   describe(model);
-  await task.show(model, answerOf);
+  await task.show(model, answerOf, instances[0]);
   say("heading", task.heading);
   $("contributions").hidden = task.show !== showPrediction;
   const token = $("token").value ? ` -H "Authorization: Bearer $TOKEN"` : "";

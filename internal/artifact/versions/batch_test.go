@@ -78,6 +78,9 @@ func TestRunsAreInOrder(t *testing.T) {
 	if len(days) != 3 || days[0] != 3 || days[1] != 2 || p.history().PendingRejection() != nil {
 		t.Errorf("the runs are those of the days %v", days)
 	}
+	if s, after := p.history().EarlierRejection(); s == nil || s.Refusal == "" || after != 1 {
+		t.Errorf("the earlier rejection is %+v, after version %d", s, after)
+	}
 }
 
 // TestForeignModelIsKept: the model that a job without run.publish has written over the current one is not lost.

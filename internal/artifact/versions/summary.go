@@ -55,6 +55,15 @@ func (h *History) PendingRejection() *Summary {
 	return &s
 }
 
+// EarlierRejection describes the rejected model if versions have been published since, and is nil otherwise. after is
+// the version that was current when it was rejected.
+func (h *History) EarlierRejection() (s *Summary, after int) {
+	if h.Rejected == nil || h.PendingRejection() != nil {
+		return nil, 0
+	}
+	return new(summaryOf(h.Rejected)), h.Rejected.Publication.After
+}
+
 func summaryOf(r *artifact.Report) Summary {
 	s := Summary{ModelSHA256: r.ModelSHA256, Window: r.Window, Rows: r.Rows, Warnings: []string{}}
 	for _, w := range r.Warnings {

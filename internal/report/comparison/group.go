@@ -149,11 +149,17 @@ func better(name string, a, b float64) int {
 	return cmp.Compare(-b, -a)
 }
 
+// hasBest reports whether a run is better for an extreme value of a metric. Coverage is best at the quantile, the
+// baseline of popular items is no merit of a run, and means are neither good nor bad.
+func hasBest(name string) bool {
+	return name != "coverage" && !strings.HasPrefix(name, "popularity_") && !strings.HasPrefix(name, "mean_")
+}
+
 // winners returns the runs with the best value of a metric. There are none unless at least two runs can be compared
 // by it.
 func (g *group) winners(name string) []*Run {
 	runs := slices.DeleteFunc(slices.Clone(g.runs), func(r *Run) bool { return math.IsNaN(r.score(g.set, name)) })
-	if len(runs) < 2 || name == "coverage" || g.conflict(name) != "" { // coverage is best at the quantile, not at an extreme
+	if len(runs) < 2 || !hasBest(name) || g.conflict(name) != "" {
 		return nil
 	}
 	best := slices.MinFunc(runs, func(a, b *Run) int { return better(name, a.score(g.set, name), b.score(g.set, name)) }).score(g.set, name)
@@ -161,7 +167,8 @@ func (g *group) winners(name string) []*Run {
 }
 
 // rankedBy are the metrics that may order runs, the preferred one first.
-var rankedBy = strings.Fields("loss auc accuracy poisson_deviance gamma_deviance tweedie_deviance pinball_loss rmse mae perplexity explained")
+var rankedBy = strings.Fields("loss auc accuracy poisson_deviance gamma_deviance tweedie_deviance pinball_loss " +
+	"rmse mae perplexity explained ndcg_at_10")
 
 // rank orders the runs by the metric that most of them can be compared by.
 func (g *group) rank() {

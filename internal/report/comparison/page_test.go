@@ -47,6 +47,17 @@ func TestBestRuns(t *testing.T) {
 	}
 }
 
+func TestBestRecommender(t *testing.T) {
+	a := scored(t, "a", `{}`, values{"ndcg_at_10": 0.2, "popularity_ndcg_at_10": 0.1, "popularity_coverage": 0.1})
+	b := scored(t, "b", `{}`, values{"ndcg_at_10": 0.3, "popularity_ndcg_at_10": 0.1, "popularity_coverage": 0.1})
+	if diff := cmp.Diff([]string{"ndcg_at_10 0.30000 b"}, leaders(a, b)); diff != "" {
+		t.Error(diff)
+	}
+	if first := groupsOf([]*Run{a, b})[0].runs[0]; first != b {
+		t.Errorf("the first run is %s", first.Name)
+	}
+}
+
 func TestNoBestLossAcrossDifferentCode(t *testing.T) {
 	run := func(torch, hash string, loss float64) *Run {
 		spec := fmt.Sprintf(`{"model": {"kind": "custom", "torch": %q, "code_sha256": %q}}`, torch, hash)

@@ -164,15 +164,19 @@ func timeLayout(span time.Duration) string {
 	return time.TimeOnly
 }
 
-// byNumber places the versions by their numbers, and the rejected model after them.
+// byNumber places the versions by their numbers, and the rejected model between them or after them.
 func byNumber(models []versions.Summary) axis {
 	a := axis{label: "version", places: map[int]chart.Tick{}}
 	next := 1
 	for i, s := range models {
-		a.places[i] = chart.Tick{At: float64(next), Label: "rejected"}
-		if s.Version > 0 {
+		switch {
+		case s.Version > 0:
 			a.places[i] = chart.Tick{At: float64(s.Version), Label: fmt.Sprint(s.Version)}
 			next = s.Version + 1
+		case i+1 < len(models):
+			a.places[i] = chart.Tick{At: float64(models[i+1].Version) - 0.5, Label: "rejected"}
+		default:
+			a.places[i] = chart.Tick{At: float64(next), Label: "rejected"}
 		}
 	}
 	return a

@@ -26,7 +26,7 @@ type page struct {
 
 // Page returns a whole document with the metrics over time, and the table. output is the name of the output.
 func (r Report) Page(output string) chart.HTML {
-	p := page{Report: r, models: r.models(), requirements: r.requirements()}
+	p := page{Report: r, models: r.modelsWithEarlier(), requirements: r.requirements()}
 	p.axis = axisOf(p.models)
 	p.validated = slices.ContainsFunc(p.models, func(s versions.Summary) bool {
 		return len(s.Metrics) > 0 && s.Set != string(plan.SetTrain)
@@ -230,7 +230,7 @@ func (p *page) rowsCard() chart.HTML {
 }
 
 func (p *page) table() chart.HTML {
-	header, rows := p.Table()
+	header, rows := p.tableOf(p.models)
 	slices.Reverse(rows)
 	return chart.Table(header, rows)
 }

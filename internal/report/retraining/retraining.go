@@ -18,6 +18,10 @@ import (
 type Report struct {
 	Versions []versions.Summary // oldest first
 	Rejected *versions.Summary  // the rejected model if it is the latest, or nil
+	// Earlier is the rejected model if it is not the latest, or nil. Only the page shows it, after the version
+	// EarlierAfter.
+	Earlier      *versions.Summary
+	EarlierAfter int
 	// StreamRequires has the requirements of the output's stream, whose versions do not record them.
 	StreamRequires require.List
 	// MainMetric chooses the metric that says most about a model, or returns "".
@@ -30,6 +34,18 @@ func (r Report) models() []versions.Summary {
 		return r.Versions
 	}
 	return append(slices.Clone(r.Versions), *r.Rejected)
+}
+
+// modelsWithEarlier is models with the earlier rejected one in its place. That is left out if it has been promoted, or
+// if the version that has followed it is no longer kept.
+func (r Report) modelsWithEarlier() []versions.Summary {
+	all := r.models()
+	next := slices.IndexFunc(all, func(s versions.Summary) bool { return s.Version == r.EarlierAfter+1 })
+	isPromoted := func(s versions.Summary) bool { return s.ModelSHA256 == r.Earlier.ModelSHA256 }
+	if r.Earlier == nil || next < 0 || slices.ContainsFunc(all[next:], isPromoted) {
+		return all
+	}
+	return slices.Insert(slices.Clone(all), next, *r.Earlier)
 }
 
 // requirements returns those of the latest model that has any. A model that was published by hand may have none.
@@ -75,11 +91,13 @@ func (r Report) keyMetrics() (names []string) {
 }
 
 // Table returns a header, and a row for each version and for the rejected model, oldest first.
-func (r Report) Table() (header []string, rows [][]string) {
+func (r Report) Table() (header []string, rows [][]string) { return r.tableOf(r.models()) }
+
+func (r Report) tableOf(models []versions.Summary) (header []string, rows [][]string) {
 	metrics := r.keyMetrics()
 	header = slices.Concat([]string{"VERSION", "PUBLISHED (UTC)", "WINDOW", "ROWS"}, metrics,
 		[]string{"SHA-256", "NOTES"})
-	for _, s := range r.models() {
+	for _, s := range models {
 		cells := []string{"-", "-", "-", "-"}
 		if s.Version > 0 {
 			cells[0] = fmt.Sprint(s.Version)

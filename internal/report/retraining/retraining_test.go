@@ -117,6 +117,42 @@ func TestPage(t *testing.T) {
 	}
 }
 
+func TestDirectionOfDifferences(t *testing.T) {
+	for name, want := range map[string]string{"pr_auc": "above", "weighted_auc": "above", "logloss": "below"} {
+		all := trained("")
+		all[0].Metrics = artifact.MetricValues{name: 0.5, "difference." + name: 0.25}
+		all[0].Requirements = []require.Result{{Requirement: name + ">0"}}
+		if page := string(reportOf(all, nil).Page("m")); !strings.Contains(page, want+" 0 is better") {
+			t.Errorf("%s is not better %s 0", name, want)
+		}
+	}
+}
+
+func TestEarlierRejection(t *testing.T) {
+	days := trained("2026-03-01", "2026-03-02", "2026-03-03")
+	days[1].Version, days[2].Version = 0, 2
+	r := reportOf([]versions.Summary{days[0], days[2]}, nil)
+	for _, c := range []struct {
+		name, hash string
+		after      int
+		shown      bool
+	}{
+		{"between two versions", "bad", 1, true},
+		{"promoted since", "abc", 1, false},
+		{"before those that are kept", "bad", -5, false},
+	} {
+		days[1].ModelSHA256 = c.hash
+		r.Earlier, r.EarlierAfter = &days[1], c.after
+		page := string(r.Page("m"))
+		if strings.Contains(page, "the rejected model, of dt=2026-03-02") != c.shown || strings.Contains(page, "last model was") {
+			t.Errorf("%s: %s", c.name, page)
+		}
+	}
+	if at := byNumber(days).places[1].At; at != 1.5 {
+		t.Errorf("the rejected model is at version %g", at)
+	}
+}
+
 func TestPagesOfFewModels(t *testing.T) {
 	rejected := trained("")[0]
 	rejected.Version = 0

@@ -385,7 +385,10 @@ func TestPages(t *testing.T) {
 
 	b.visit("/")
 	b.press("#job-"+slow+" input", " ")
+	b.press("#search", fast) // the selection outlasts a search
+	b.until(`document.querySelectorAll("#job-table tbody tr").length === 1`)
 	b.press("#job-"+fast+" input", " ")
+	b.until(`document.getElementById("compare").textContent === "Compare 2"`)
 	b.press("#compare", "\r")
 	b.until(`location.pathname === "/runs" && [...document.querySelectorAll("tbody th")].some((e) => e.textContent === "optimizer.rate") && document.querySelector("mark")`)
 	b.looks("runs")
@@ -412,15 +415,22 @@ func (b *browser) followJob(id string, doomed *agent) {
 	b.looks("job")
 
 	doomed.end(syscall.SIGKILL)
-	b.until(`document.getElementById("log").textContent.includes("` + doomed.Node + ` was lost") && document.querySelector("#alerts .warning")`)
+	b.until(`document.getElementById("log").textContent.includes("` + doomed.Node + ` was lost") && /was lost.*Recovered at/.test(document.getElementById("failures")?.textContent)`)
 	b.eval(`window.confirm = () => true, ""`)
 	b.press("#stop", "\r")
 	b.until(`document.querySelector("#phase .stopped") && !document.getElementById("stop")`)
 	b.press("#resume", "\r")
 	b.until(`document.getElementById("job").dataset.job !== "` + id + `" && document.readyState === "complete"`)
+	b.until(`document.getElementById("resumes").textContent.includes("` + id + `")`)
+	resumed := b.eval(`document.getElementById("job").dataset.job`)
 	b.eval(`window.confirm = () => true, ""`)
 	b.press("#stop", "\r")
 	b.until(`document.querySelector("#phase .stopped")`)
+	b.press("#resumes a", "\r")
+	b.until(`document.getElementById("resumed")?.textContent.includes("` + resumed + `") && !document.getElementById("resume") && document.readyState === "complete"`)
+	// A page that is out of date still has the button.
+	b.eval(`actions.append(Object.assign(document.createElement("button"), {id: "resume"})), resume.click(), ""`)
+	b.until(`document.getElementById("job").dataset.job === "` + resumed + `"`)
 
 	b.visit("/nodes")
 	b.until(`document.getElementById("node-` + doomed.Node + `")?.className === "lost"`)
@@ -438,6 +448,9 @@ func (b *browser) checkHostile(id string) {
 	b.until(fmt.Sprintf(`document.querySelector(".bars")?.textContent.includes(%q)`, hostile) + harmless)
 	b.press("#clone", "\r")
 	b.until(`document.getElementById("text")?.value.includes("onerror=alert(3)>")` + harmless)
+	pages := b.eval(`String(history.length)`)
 	b.press("#text", "\t\r")
 	b.until(`document.getElementById("job").dataset.job !== "` + id + `" && document.querySelector("#phase .done") && document.getElementById("download")`)
+	// Back does not lead to the form, which would submit the same output again.
+	b.until(`history.length === ` + pages)
 }

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -52,13 +53,16 @@ func TestServe(t *testing.T) {
 	server := startProcess(t, c)
 	front := withoutTLS(t, server.HTTP, filepath.Join(dir, "security", "ca.crt"))
 	b := open(t, front)
-	b.do(patience, chromedp.Navigate("http://"+front))
+	b.do(patience, chromedp.Navigate("http://"+front+"/no/such"))
+	b.until(`document.title.includes("No such page")`)
+	b.press("a", "\r")
 	b.give(command(t, binary, "token", "create", "--role", "read", "--keys", filepath.Join(dir, "security")))
 
 	b.try("homes") // the example row
 	b.until(`!result.hidden && /\d/.test(answer.textContent)`)
-	b.try("homes", "100", "Oslo")
+	b.try("homes", "1e2", "Oslo") // the explanation shows the number as it was entered
 	b.until(`answer.textContent === "430" && effects.textContent.includes("city=Oslo") && unseen.hidden`)
+	b.until(`[...effects.rows].some(({cells}) => cells[0].textContent === "size" && cells[1].textContent === "1e2")`)
 	b.try("homes", "100", "oslo")
 	b.until(`!result.hidden && !unseen.hidden && unseen.textContent.includes('does not know city "oslo"')`)
 	b.try("films", "07")
@@ -71,4 +75,8 @@ func TestServe(t *testing.T) {
 	b.try("cities", "100", "430")
 	b.until(`answer.textContent === "Oslo" && more.textContent.includes("0.9399")`)
 	b.looks("serve")
+
+	server.end(syscall.SIGTERM)
+	b.try("homes")
+	b.until(`result.hidden && failure.textContent.includes("The server is not responding")`)
 }

@@ -10,9 +10,26 @@ on("input", "search", ({ target }) => {
   refresh();
 });
 
+// The selection is kept apart from the boxes, since a search removes rows.
+const selected = new Set();
+const boxes = () => [...document.querySelectorAll("#job-table input")];
+
+function showSelection() {
+  for (const box of boxes()) box.checked = selected.has(box.value);
+  $("compare")?.replaceChildren(selected.size ? `Compare ${selected.size}` : "Compare");
+}
+
+document.addEventListener("refreshed", showSelection);
+document.addEventListener("change", ({ target }) => {
+  if (!target.matches("#job-table input")) return;
+  if (target.checked) selected.add(target.value);
+  else selected.delete(target.value);
+  showSelection();
+});
+
 on("click", "compare", () => {
-  const boxes = [...document.querySelectorAll("#job-table input")], chosen = boxes.filter((box) => box.checked);
-  location.href = "/runs?" + new URLSearchParams((chosen.length ? chosen : boxes).map((box) => ["job", box.value]));
+  const jobs = selected.size ? [...selected] : boxes().map((box) => box.value);
+  location.href = "/runs?" + new URLSearchParams(jobs.map((job) => ["job", job]));
 });
 
 document.addEventListener("keydown", (event) => {

@@ -10,24 +10,30 @@ async function call(path, options) {
   say(reply ? (await reply.json()).detail : "The node is not responding.");
 }
 
-// start submits a job and opens its page.
+// start submits a job and opens its page. That replaces this one in the history, so Back leads to no used form.
 async function start(button, path, headers, body) {
   button.disabled = true;
   const reply = await call(path, { method: "POST", headers, body });
-  if (reply) location.href = `/jobs/${(await reply.json()).job}`;
+  if (reply) location.replace(`/jobs/${(await reply.json()).job}`);
   button.disabled = false;
 }
 
 const json = { "Content-Type": "application/json" };
 
-on("click", "stop", async () => {
-  if (!confirm(`Stop job ${id()}? It writes a final checkpoint first.`)) return;
+on("click", "stop", async ({ target }) => {
+  const effect = "now" in target.dataset
+    ? "The work since its last checkpoint is lost."
+    : "It writes a final checkpoint first.";
+  if (!confirm(`Stop job ${id()}? ${effect}`)) return;
   if (!(await call(`/v1/jobs/${id()}/stop`, { method: "POST", headers: json, body: '{"reason": "requested from the web page"}' }))) return;
   if ("live" in $("job").dataset) refresh();
   else location.href = `/jobs/${id()}`;
 });
 
-on("click", "resume", ({ target }) => start(target, `/v1/jobs/${id()}/resume`, json, "{}"));
+// With the key, a page that is out of date opens the job that has resumed this one, and starts no other.
+on("click", "resume", ({ target }) => {
+  start(target, `/v1/jobs/${id()}/resume`, { ...json, "Idempotency-Key": `resume:${id()}` }, "{}");
+});
 
 on("submit", "submit", (event) => {
   event.preventDefault();

@@ -78,6 +78,7 @@ export async function refresh() {
     problem = $("problem") ? "" : page.getElementById("problem")?.textContent;
     const focused = document.activeElement;
     if (!problem) morph($("main"), page.getElementById("main"));
+    document.dispatchEvent(new Event("refreshed"));
     if (focused?.isConnected && focused !== document.activeElement) focused.focus({ preventScroll: true }); // its row has moved
   } catch {
     problem = "The node is not responding.";
