@@ -25,6 +25,7 @@ type allHooks interface {
 	workerModeler
 	core.Checker
 	core.EpochChooser
+	core.EndEstimator
 	choice.Defaulter
 	choice.RangeLimiter
 	choice.CostEstimator
