@@ -67,8 +67,11 @@ not support this kind of model.`,
 		if err != nil || out == "" {
 			return err
 		}
-		err = printExported(to, out, asJSON)
-		for _, caveat := range append(notes, caveats...) {
+		caveats = append(notes, caveats...)
+		if asJSON || len(caveats) > 0 {
+			err = printExported(to, out, asJSON)
+		}
+		for _, caveat := range caveats {
 			warnf("export_incomplete", "%s", caveat)
 		}
 		return err
