@@ -65,6 +65,7 @@ type RowEncoder struct {
 	requests    requestBuffer
 	text        []byte // the cells of the batch
 	array       []byte // the values that AddElement has got, each after a comma
+	name        []byte // of the field that Add sets
 	encoded     batch.CSR
 	maxRowBytes int // the size limit of a row
 	unseen      *feature.UnseenCounter
@@ -140,7 +141,8 @@ func (r *RowEncoder) Add(c Cell) {
 	if r.schema.Sparse {
 		r.addSparse(c)
 	} else if r.added < len(r.schema.order) {
-		r.Set([]byte(r.schema.order[r.added]), c)
+		r.name = append(r.name[:0], r.schema.order[r.added]...)
+		r.Set(r.name, c)
 	}
 	r.added++
 }

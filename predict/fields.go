@@ -23,6 +23,8 @@ type fieldBuffer struct {
 	lacking []int
 	shared  sharedFields
 	batch   table.Batch
+	// hasLegacyNumbers is that of the transform, which takes too long to ask for each cell.
+	hasLegacyNumbers bool
 }
 
 func (r *RowEncoder) prepareFields() {
@@ -33,6 +35,7 @@ func (r *RowEncoder) prepareFields() {
 		spellings: make([]int, len(inputs)),
 		lacking:   make([]int, len(inputs)),
 	}
+	r.fields.hasLegacyNumbers = r.schema.transform.HasLegacyNumbers()
 	r.fields.shared.lists = listWords(r.schema)
 	r.applier = r.schema.bind(inputs)
 }
@@ -113,7 +116,7 @@ func (r *RowEncoder) put(i int, c Cell) {
 	column := &r.fields.cells[i]
 	row := r.count - r.first
 	start := len(r.text)
-	if c.Binary && len(c.Text) >= 16 && r.schema.transform.HasLegacyNumbers() {
+	if c.Binary && len(c.Text) >= 16 && r.fields.hasLegacyNumbers {
 		x, _ := strconv.ParseFloat(string(c.Text), 64)
 		c.Text = table.AppendLegacyNumber(nil, x)
 	}
