@@ -75,7 +75,7 @@ class Process:
         while silence is None or select.select([self._stderr], [], [], silence)[0]:
             chunk = os.read(self._stderr, 65536)
             self.has_begun |= BEGUN in chunk
-            text, done, _ = chunk.rpartition(BEGUN)[2].partition(DONE)
+            text, done, _ = chunk.replace(BEGUN, b"").partition(DONE)
             output.feed(text)
             if done or not chunk:
                 return bool(done)
