@@ -78,6 +78,36 @@ func TestEarlyStopDisturbed(t *testing.T) {
 	}
 }
 
+// TestLossBetweenEpochs: the loss of a trainer is reported although it has nothing to do at that moment, unless it has
+// announced that it leaves.
+func TestLossBetweenEpochs(t *testing.T) {
+	for _, drains := range []bool{false, true} {
+		f := judged(t, []float64{5, 6, 4, 7, 8}, func(f *fixture, epoch int) {
+			if epoch != 2 {
+				return
+			}
+			f.finish()
+			f.run(Evaluating)
+			for f.one("t2") {
+			}
+			if drains {
+				f.Drain(f.now, "t2")
+			}
+			if f.Phase() != Evaluating || f.placement.Busy("t2") {
+				t.Fatalf("t2 has work, in phase %s", f.Phase())
+			}
+			f.leave("t2")
+		})
+		failure := f.message("failure")
+		if strings.Contains(failure, "node t2 was lost") == drains || (f.message("recovery") == "") != drains {
+			t.Errorf("drains %v: the failure is %q, and the recovery %q", drains, failure, f.message("recovery"))
+		}
+		if got := f.Result().Epochs; got != 3 {
+			t.Errorf("drains %v: %d epochs", drains, got)
+		}
+	}
+}
+
 // TestDivergedLater: what was best before the model left the floats is kept.
 func TestDivergedLater(t *testing.T) {
 	f := judged(t, []float64{5, 4, 6, 3, 2, 1, 1, 1}, func(f *fixture, epoch int) {

@@ -83,13 +83,14 @@ func (m *Machine) removeMember(x *member, reason string) {
 		// An inventory is the node's report of the workers and ranges that it still has.
 		delete(m.takeover.inventories, node)
 	} else if !m.recovery.countInterruption(node, m.placement.stepOf(x, m.model.saver.Node), reason) {
-		m.handleNodeLoss(node, reason)
+		m.handleNodeLoss(x, reason)
 	}
 }
 
 // handleNodeLoss reassigns the work of a lost node. Its ranges fail over to their replicas if they can, and otherwise
 // the job rolls back.
-func (m *Machine) handleNodeLoss(node param.NodeID, reason string) {
+func (m *Machine) handleNodeLoss(x *member, reason string) {
+	node := x.Node
 	// The scanner is the one trainer that lists the files or assembles their description. Once it is cleared, the next
 	// step picks another. restarts counts the losses of nodes with work, for the job's report.
 	if m.scan.active() == node {
@@ -107,7 +108,7 @@ func (m *Machine) handleNodeLoss(node param.NodeID, reason string) {
 	// replaced says that replicas have taken over the node's ranges, and worked that it had workers or work units.
 	// Ranges that are still on the node after that are lost, unless they had not been created yet.
 	replaced := m.recovery.failOver(node, reason)
-	worked := m.recovery.reassign(node, reason)
+	worked := m.recovery.reassign(x, reason)
 	if m.ranges.createSent && slices.Contains(m.ranges.servers, node) {
 		m.recovery.loseServer(node, reason)
 	} else if worked && !replaced {

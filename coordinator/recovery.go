@@ -127,8 +127,15 @@ func (r *recoveryStats) resetRetries() {
 func (c *recovery) furthestVersion() param.Version { return max(c.ranges.newest(), c.rolledBackFrom) }
 
 // reassign releases the workers and units of a lost trainer, and reports whether it had any.
-func (c *recovery) reassign(node param.NodeID, reason string) bool {
-	workers := c.workers.lose(node)
+func (c *recovery) reassign(x *member, reason string) bool {
+	node := x.Node
+	// Between two epochs a trainer runs no worker, but those that wait on it must move all the same.
+	var waiting []param.Worker
+	if !x.draining && (c.phase == Training || c.phase == Evaluating) {
+		waiting = c.workers.waitingOn(node)
+	}
+	workers := append(c.workers.lose(node), waiting...)
+	slices.Sort(workers)
 	units := c.units.lose(node)
 	if len(workers) == 0 && units == 0 {
 		return false

@@ -174,6 +174,16 @@ func (c *workerSet) restart() (floor param.Term) {
 	return floor
 }
 
+// waitingOn returns the workers that have ended an epoch on a node, or are about to begin the next one there.
+func (c *workerSet) waitingOn(node param.NodeID) (waiting []param.Worker) {
+	for _, w := range c.all {
+		if !w.hosted() && w.lastHost == node && w.home() == node {
+			waiting = append(waiting, w.id)
+		}
+	}
+	return waiting
+}
+
 // lose takes the workers from a node that is lost, and returns them. Those that were
 // about to leave for another node are fenced at once, since their target stands.
 func (c *workerSet) lose(node param.NodeID) (lost []param.Worker) {
