@@ -16,6 +16,7 @@ import (
 	"sync"
 
 	"parley/internal/linalg"
+	"parley/internal/rows/batch"
 	"parley/predict"
 )
 
@@ -69,25 +70,73 @@ type Prediction struct {
 
 // Predict returns the prediction for a row. If the row is invalid, the error names the field.
 func (m *Model) Predict(row Row) (p Prediction, err error) {
-	if m.m.Output == predict.Vector {
-		return p, fmt.Errorf("an %s model makes no predictions: use Transform to get document vectors", m.Kind())
+	if err := m.checkPredicts(); err != nil {
+		return p, err
 	}
-	if m.m.Output == predict.Items {
-		return p, fmt.Errorf("an %s model ranks items: use Recommend", m.Kind())
-	}
-	if m.m.Output == predict.Named {
-		return p, fmt.Errorf("this %s model predicts %s: use PredictNamed", m.Kind(), m.m.DescribeOutput())
-	}
-	err = m.score(row, false, func(s *predict.Scores) {
-		if m.m.Output == predict.Class || s.Decided() {
-			p.Class = s.Class(0)
-		}
-		if m.m.Output != predict.Class {
-			p.Value64 = s.Number(0)
-			p.Value = float32(p.Value64)
-		}
-	})
+	err = m.score(row, false, func(s *predict.Scores) { p = m.prediction(s, 0) })
 	return p, err
+}
+
+// PredictAll appends the prediction for each row to dst. It is several times as fast as a call of Predict for each. If
+// a row is invalid, the error names it and the field, and dst is returned as it was. As in a file, a row of [Fields] may
+// omit a field that another row has, which is then missing.
+func (m *Model) PredictAll[R Row](dst []Prediction, rows []R) ([]Prediction, error) {
+	if err := m.checkPredicts(); err != nil {
+		return dst, err
+	}
+	c := m.newScratch()
+	defer c.release()
+	all := slices.Grow(dst, len(rows))
+	for i, row := range rows {
+		c.setRow(m.m, row)
+		if err := c.rows.End(); err != nil {
+			return dst, err
+		}
+		take := c.rows.Batch
+		if i == len(rows)-1 {
+			take = c.rows.Last
+		} else if !c.rows.Full() {
+			continue
+		}
+		features, err := take()
+		if err != nil {
+			return dst, err
+		}
+		if bad, err := m.scoreBatch(c, features, false); err != nil && bad >= 0 {
+			return dst, fmt.Errorf("row %d: %w", int(features.FirstRow)+bad+1, err)
+		} else if err != nil {
+			return dst, err
+		}
+		for at := range c.scores.Rows {
+			all = append(all, m.prediction(&c.scores, at))
+		}
+	}
+	return all, nil
+}
+
+// checkPredicts returns an error unless the model's predictions are of the type Prediction.
+func (m *Model) checkPredicts() error {
+	switch m.m.Output {
+	case predict.Vector:
+		return fmt.Errorf("an %s model makes no predictions: use Transform to get document vectors", m.Kind())
+	case predict.Items:
+		return fmt.Errorf("an %s model ranks items: use Recommend", m.Kind())
+	case predict.Named:
+		return fmt.Errorf("this %s model predicts %s: use PredictNamed", m.Kind(), m.m.DescribeOutput())
+	}
+	return nil
+}
+
+// prediction returns that of one row of a batch.
+func (m *Model) prediction(s *predict.Scores, row int) (p Prediction) {
+	if m.m.Output == predict.Class || s.Decided() {
+		p.Class = s.Class(row)
+	}
+	if m.m.Output != predict.Class {
+		p.Value64 = s.Number(row)
+		p.Value = float32(p.Value64)
+	}
+	return p
 }
 
 // Interval returns the bounds between which the label of a row falls with the given probability, such as 0.9, as
@@ -133,34 +182,50 @@ type scratch struct {
 
 var scratchPool = sync.Pool{New: func() any { return &scratch{text: make([]byte, 0, 64)} }}
 
-// score computes the scores of a row and passes them to use.
-func (m *Model) score(row Row, probabilities bool, use func(*predict.Scores)) error {
+// newScratch returns buffers without any rows. The caller releases them.
+func (m *Model) newScratch() *scratch {
 	c := scratchPool.Get().(*scratch)
 	c.rows = m.m.Rows()
-	defer func() {
-		c.rows.Release()
-		c.rows = nil
-		scratchPool.Put(c)
-	}()
+	return c
+}
+
+func (c *scratch) release() {
+	c.rows.Release()
+	c.rows = nil
+	scratchPool.Put(c)
+}
+
+// score computes the scores of a row and passes them to use.
+func (m *Model) score(row Row, probabilities bool, use func(*predict.Scores)) error {
+	c := m.newScratch()
+	defer c.release()
 	c.setRow(m.m, row)
 	features, err := c.rows.One()
 	if err != nil {
 		return err
 	}
+	if _, err := m.scoreBatch(c, features, probabilities); err != nil {
+		return err
+	}
+	use(&c.scores)
+	return nil
+}
+
+// scoreBatch sets c.scores to the scores of some rows. With an error, bad is the row that has caused it, or -1.
+func (m *Model) scoreBatch(c *scratch, features *batch.CSR, probabilities bool) (bad int, err error) {
 	if probabilities {
 		err = m.m.ScoreProbabilities(&c.scores, features)
 	} else {
 		err = m.m.Score(&c.scores, features, false)
 	}
 	if err != nil {
-		return err
+		return -1, err
 	}
-	if _, err := predict.CheckValues(m.m.Stored, features); err != nil {
-		return err
+	if bad, err := predict.CheckValues(m.m.Stored, features); err != nil {
+		return bad, err
 	}
-	if c.scores.Overflow() >= 0 {
-		return errors.New("the prediction overflows 32-bit floats: check the row for extremely large values")
+	if bad := c.scores.Overflow(); bad >= 0 {
+		return bad, errors.New("the prediction overflows 32-bit floats: check the row for extremely large values")
 	}
-	use(&c.scores)
-	return nil
+	return -1, nil
 }

@@ -3,6 +3,7 @@ package model
 import (
 	"math"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -31,6 +32,36 @@ func TestConcurrent(t *testing.T) {
 		})
 	}
 	all.Wait()
+}
+
+func TestPredictAll(t *testing.T) {
+	for name, draw := range map[string]func(i int) Row{
+		"homes": func(i int) Row {
+			return []Row{Fields{"size": i, "city": "Oslo"}, Dense{float64(i) / 7, math.NaN()}}[i%2]
+		},
+		"clicks": func(i int) Row {
+			return []Row{Sparse{IDs: []uint64{4, 1}, Values: []float32{1, float32(i) / 700}}, Text("2:0.5"), Sparse{}}[i%3]
+		},
+	} {
+		m := open(t, name)
+		var rows []Row
+		want := []Prediction{{Class: "kept"}}
+		for i := range 700 {
+			rows = append(rows, draw(i))
+			p, err := m.Predict(rows[i])
+			if err != nil {
+				t.Fatal(err)
+			}
+			want = append(want, p)
+		}
+		if got, err := m.PredictAll(want[:1:1], rows); err != nil || !slices.Equal(got, want) {
+			t.Errorf("%s: the predictions differ from those of single rows (%v)", name, err)
+		}
+		rows[600] = Dense{}
+		if got, err := m.PredictAll(want[:1:1], rows); len(got) != 1 || err == nil || !strings.HasPrefix(err.Error(), "row 601: ") {
+			t.Errorf("%s: %d predictions, and the error %v", name, len(got), err)
+		}
+	}
 }
 
 func TestRefused(t *testing.T) {

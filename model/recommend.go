@@ -49,7 +49,7 @@ func (m *Model) Recommend(user User, top int) ([]Recommendation, error) {
 		setIDs(rows, predict.ItemsField, user.Items...)
 		setIDs(rows, predict.NewItemsField, user.NewItems...)
 		for _, weight := range user.Weights {
-			rows.SetRequest(predict.WeightsField, predict.Cell{Text: fmt.Append(nil, weight)})
+			rows.SetRequest(predict.WeightsField, predict.Cell{Number: float64(weight), Binary: true})
 		}
 		setFilters(rows, user.Exclude, user.Candidates)
 	})

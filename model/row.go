@@ -50,7 +50,7 @@ func (c *scratch) setRow(m *predict.Model, row Row) {
 			c.rows.Reject("it has no values")
 		}
 		for _, x := range row {
-			c.rows.Add(predict.Float(c.text, x, 64))
+			c.rows.Add(predict.Float(x))
 		}
 	case Text:
 		if c.name = append(c.name[:0], m.Document()...); len(c.name) == 0 {
@@ -69,8 +69,7 @@ func (c *scratch) sparse(row Sparse) {
 		return
 	}
 	for i, id := range row.IDs {
-		c.name = strconv.AppendUint(c.name[:0], id, 10)
-		c.rows.Set(c.name, predict.Float(c.text, float64(row.Values[i]), 32))
+		c.rows.SetFeature(id, row.Values[i])
 	}
 }
 
@@ -138,12 +137,14 @@ func (c *scratch) cell(v reflect.Value) (cell predict.Cell, ok bool) {
 	switch v = reflect.Indirect(v); {
 	case !v.IsValid():
 		return predict.Cell{Missing: true}, true
+	case v.Kind() == reflect.Float32:
+		return predict.Float32(float32(v.Float())), true
 	case v.CanFloat():
-		return predict.Float(c.text, v.Float(), v.Type().Bits()), true
+		return predict.Float(v.Float()), true
 	case v.CanInt():
-		c.text, cell.Plain = strconv.AppendInt(c.text[:0], v.Int(), 10), true
+		return predict.Int(c.text, v.Int()), true
 	case v.CanUint():
-		c.text, cell.Plain = strconv.AppendUint(c.text[:0], v.Uint(), 10), true
+		return predict.Uint(c.text, v.Uint()), true
 	case v.Kind() == reflect.String:
 		c.text, cell.Plain = append(c.text[:0], v.String()...), v.Type() == reflect.TypeFor[json.Number]()
 	case v.Kind() == reflect.Bool:

@@ -2,7 +2,6 @@ package predict
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
 
@@ -13,34 +12,12 @@ import (
 	"parley/internal/rows/table"
 )
 
-// Cell is a value of a raw row.
-type Cell struct {
-	Text    []byte
-	Missing bool
-	// Plain says that Text is a number in the notation of JSON, even if the training data had another, such as decimal
-	// commas.
-	Plain bool
-	// Binary says that the value arrived as a binary number, which table.AppendNumber has formatted as Text.
-	Binary bool
-	// Zone is the time zone of a timestamp from a typed file such as Parquet. It is the same in all rows.
-	Zone string
-}
-
-// Float returns the cell for a float of 32 or 64 bits, using room as the buffer for its text. NaN gives a missing cell.
-func Float(room []byte, x float64, bits int) Cell {
-	switch {
-	case x != x:
-		return Cell{Missing: true}
-	case bits == 32 && x != math.Trunc(x): // use the shortest float32 text: 0.1, not 0.10000000149
-		return Cell{Text: strconv.AppendFloat(room[:0], x, 'g', -1, 32), Plain: true}
-	}
-	return Cell{Text: table.AppendNumber(room[:0], x), Plain: true, Binary: true}
-}
-
 // A batch is full at this many rows, or bytes of cells, so that it stays in the processor's cache.
 const (
 	batchRows  = 256
 	batchBytes = 64 << 10
+	// numberBytes is what a cell that is held as a number counts for.
+	numberBytes = 8
 )
 
 // These limit the size of the cells that a model reads from one row. Sparse rows have a limit of their own, since they
@@ -65,13 +42,15 @@ type RowEncoder struct {
 	requests    requestBuffer
 	text        []byte // the cells of the batch
 	array       []byte // the values that AddElement has got, each after a comma
-	name        []byte // of the field that Add sets
+	name        []byte // of the field that Add or SetFeature sets
+	digits      []byte // see asText
+	numbers     int    // how many cells of the batch are held as numbers, and not in text
 	encoded     batch.CSR
 	maxRowBytes int // the size limit of a row
 	unseen      *feature.UnseenCounter
 
 	first, count int      // the number of rows before the current batch, and including it
-	begin        int      // where the current row begins in text
+	begin        int      // the size of the batch before the current row
 	added        int      // the number of positional values in the current row
 	fault        string   // why the current row is invalid, or ""
 	unknown      []string // some names of fields that the model does not read, for messages
@@ -107,8 +86,9 @@ func (s *Schema) Rows() *RowEncoder {
 	r.first, r.count, r.begin, r.added = 0, 0, 0, 0
 	r.fault, r.unknown, r.text = "", r.unknown[:0], r.text[:0]
 	r.array = r.array[:0]
+	r.numbers = 0
 	r.OnIgnored = nil
-	r.sparse.row = sparseRowForm{}
+	r.sparse.reset()
 	r.requests = requestBuffer{}
 	r.fields.shared.reset()
 	clear(r.fields.last)
@@ -119,7 +99,7 @@ func (s *Schema) Rows() *RowEncoder {
 
 // Release returns the encoder to a pool for reuse. It must not be used afterwards.
 func (r *RowEncoder) Release() {
-	if cap(r.text) <= 16*batchBytes {
+	if max(cap(r.text), numberBytes*cap(r.sparse.features)) <= 16*batchBytes {
 		r.schema.pool.Put(r)
 	}
 }
@@ -128,7 +108,7 @@ func (r *RowEncoder) Release() {
 func (r *RowEncoder) Set(name []byte, c Cell) {
 	switch {
 	case r.schema.events != nil:
-		r.setRequest(name, c)
+		r.setRequest(name, r.asText(c))
 	case r.schema.Sparse:
 		r.setSparse(name, c)
 	default:
@@ -138,13 +118,28 @@ func (r *RowEncoder) Set(name []byte, c Cell) {
 
 // Add appends the next value to a row whose fields are given by position.
 func (r *RowEncoder) Add(c Cell) {
-	if r.schema.Sparse {
+	switch s, i := r.schema, r.added; {
+	case s.Sparse:
 		r.addSparse(c)
-	} else if r.added < len(r.schema.order) {
-		r.name = append(r.name[:0], r.schema.order[r.added]...)
+	case i >= len(s.order):
+	case i < len(r.fields.cells) && s.Inputs[i].Name == s.order[i]: // as usual, so the name need not be looked up
+		r.setInput(i, &c, true)
+	default:
+		r.name = append(r.name[:0], s.order[i]...)
 		r.Set(r.name, c)
 	}
 	r.added++
+}
+
+// SetFeature sets the field of the current row that has a feature id as its name.
+func (r *RowEncoder) SetFeature(id uint64, value float32) {
+	if r.schema.Sparse {
+		r.sparse.row.ids = true
+		r.numberedFeature(id, Float(float64(value)))
+		return
+	}
+	r.name = strconv.AppendUint(r.name[:0], id, 10)
+	r.Set(r.name, Float32(value))
 }
 
 // Reject marks the current row as invalid. End returns the first reason.
@@ -163,7 +158,7 @@ func (r *RowEncoder) appendText(text []byte) {
 
 // fits reports whether the current row stays within its size limit with more bytes. If not, it rejects the row.
 func (r *RowEncoder) fits(more int) bool {
-	ok := len(r.text)-r.begin+more <= r.maxRowBytes
+	ok := r.size()-r.begin+more <= r.maxRowBytes
 	if !ok {
 		r.Reject("it has more than %d bytes: send a shorter row", r.maxRowBytes)
 	}
@@ -191,7 +186,7 @@ func (r *RowEncoder) End() error {
 	if r.fault != "" {
 		return rowError(r.count, r.fault)
 	}
-	r.count, r.begin, r.added = r.count+1, len(r.text), 0
+	r.count, r.begin, r.added = r.count+1, r.size(), 0
 	return nil
 }
 
@@ -206,7 +201,10 @@ func (r *RowEncoder) Count() int { return r.count }
 func (r *RowEncoder) Unseen() *feature.UnseenCounter { return r.unseen }
 
 // Full reports whether the batch has reached its size, so that the caller should call Batch.
-func (r *RowEncoder) Full() bool { return r.count-r.first >= batchRows || len(r.text) >= batchBytes }
+func (r *RowEncoder) Full() bool { return r.count-r.first >= batchRows || r.size() >= batchBytes }
+
+// size returns the bytes of the cells of the batch.
+func (r *RowEncoder) size() int { return len(r.text) + numberBytes*r.numbers }
 
 // Batch returns the features of the rows since the last batch. They are valid until the next one.
 func (r *RowEncoder) Batch() (*batch.CSR, error) {
@@ -228,6 +226,7 @@ func (r *RowEncoder) Batch() (*batch.CSR, error) {
 	}
 	r.encoded.FirstRow = int64(r.first)
 	r.first, r.begin, r.text = r.count, 0, r.text[:0]
+	r.numbers = 0
 	return &r.encoded, nil
 }
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"parley/internal/feature"
@@ -42,15 +41,15 @@ func (r *RowEncoder) prepareFields() {
 
 func (r *RowEncoder) setField(sent []byte, c Cell) {
 	if i, ok := r.schema.index[string(sent)]; ok {
-		r.setInput(i, c, true)
+		r.setInput(i, &c, true)
 		return
 	}
 	name := r.schema.Spelling(sent)
 	if i, ok := r.schema.index[string(name)]; ok {
-		r.setInput(i, c, false)
+		r.setInput(i, &c, false)
 	} else if below := r.schema.within[string(name)]; below != nil && c.Missing {
 		for _, i := range below {
-			r.setInput(i, c, bytes.Equal(name, sent))
+			r.setInput(i, &c, bytes.Equal(name, sent))
 		}
 	} else if below != nil && r.schema.transform.VectorLength(string(name)) > 0 {
 		vector, err := cell.AppendVector(nil, c.Text)
@@ -70,9 +69,8 @@ func (r *RowEncoder) setField(sent []byte, c Cell) {
 
 // SetVector sets all elements of a vector in the current row.
 func (r *RowEncoder) SetVector(name string, elements []float64) {
-	room := make([]byte, 0, 32)
 	for i, x := range elements {
-		r.Set([]byte(table.Element(name, i)), Float(room, x, 64))
+		r.Set([]byte(table.Element(name, i)), Float(x))
 	}
 	r.EndVector([]byte(name), len(elements))
 }
@@ -87,9 +85,11 @@ func (r *RowEncoder) EndVector(name []byte, length int) {
 }
 
 // setInput sets an input of the current row. A field with its exact name goes before those in another case.
-func (r *RowEncoder) setInput(i int, c Cell, exact bool) {
+func (r *RowEncoder) setInput(i int, c *Cell, exact bool) {
 	f := &r.fields
-	f.shared.note(i, c, exact)
+	if f.shared.isReading {
+		f.shared.note(i, *c, exact)
+	}
 	isSet := f.last[i] > r.count
 	hasExact := isSet && f.spellings[i] == 0
 	if r.first > 0 && r.omits(i) { // the rows of earlier batches have got the default
@@ -111,21 +111,48 @@ func (r *RowEncoder) setInput(i int, c Cell, exact bool) {
 	r.put(i, c)
 }
 
-// put sets the cell of an input in the current row.
-func (r *RowEncoder) put(i int, c Cell) {
+// put sets the cell of an input in the current row. The column of a numeric input holds numbers, as that of a typed
+// file does, until the batch has a text in it.
+func (r *RowEncoder) put(i int, c *Cell) {
 	column := &r.fields.cells[i]
 	row := r.count - r.first
-	start := len(r.text)
-	if c.Binary && len(c.Text) >= 16 && r.fields.hasLegacyNumbers {
-		x, _ := strconv.ParseFloat(string(c.Text), 64)
-		c.Text = table.AppendLegacyNumber(nil, x)
+	if row == 0 && r.schema.Inputs[i].Type == "number" {
+		column.Kind = table.Number
 	}
-	r.appendText(c.Text)
-	column.Start = append(column.Start[:row], uint32(start))
-	column.End = append(column.End[:row], uint32(len(r.text)))
+	if column.Kind == table.Number && !c.Binary && !c.Missing {
+		r.printNumbers(column, row)
+	}
+	if column.Kind == table.Number {
+		column.Numbers = append(column.Numbers[:row], c.Number)
+		r.numbers++
+	} else {
+		r.putText(column, row, c)
+	}
 	column.Missing = append(column.Missing[:row], c.Missing)
 	column.Plain = append(column.Plain[:row], c.Plain)
 	column.Zone = c.Zone
+}
+
+// printNumbers makes a column of numbers a column of text.
+func (r *RowEncoder) printNumbers(column *table.Column, rows int) {
+	column.Kind = table.Text
+	for row, x := range column.Numbers[:rows] {
+		r.putText(column, row, &Cell{Number: x, Binary: !column.Missing[row]})
+	}
+}
+
+// putText sets the last cell of a column of text.
+func (r *RowEncoder) putText(column *table.Column, row int, c *Cell) {
+	column.Start = append(column.Start[:row], uint32(len(r.text)))
+	switch {
+	case !c.Binary:
+		r.appendText(c.Text)
+	case r.fields.hasLegacyNumbers:
+		r.text = table.AppendLegacyNumber(r.text, c.Number)
+	default:
+		r.text = table.AppendNumber(r.text, c.Number)
+	}
+	column.End = append(column.End[:row], uint32(len(r.text)))
 }
 
 func (r *RowEncoder) endFields() {
@@ -139,7 +166,7 @@ func (r *RowEncoder) endFields() {
 		if last <= r.count && s.Inputs[i].Exposure {
 			r.Reject("it has no field %q, which is the exposure: add it (%s)", s.Inputs[i].Name, feature.RatesHint)
 		} else if last <= r.count {
-			r.put(i, Cell{Missing: true})
+			r.put(i, &Cell{Missing: true})
 			f.lacking[i]++
 		} else if f.spellings[i] > 1 {
 			r.Reject("several fields differ from %q only in case: give the right one exactly that name",
@@ -154,7 +181,9 @@ func (r *RowEncoder) makeFields() table.BadRows {
 	b.Rows = r.count - r.first
 	b.Bad = b.Bad[:0]
 	b.Columns = slices.Clip(cells[:len(applier.Want())])
-	b.End(r.text)
+	for i := range b.Columns {
+		b.Columns[i].Text = r.text
+	}
 	applier.Apply(&r.encoded, b)
 	if len(b.Bad) == 0 {
 		r.fields.shared.copyLists(&r.encoded)

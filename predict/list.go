@@ -29,6 +29,7 @@ func hasLists(inputs []feature.Input) bool {
 
 // AddElement appends a value to the list that the next SetArray sets.
 func (r *RowEncoder) AddElement(c Cell) {
+	c = r.asText(c)
 	if !r.fits(len(r.array) + len(c.Text)) {
 		return
 	}

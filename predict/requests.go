@@ -177,20 +177,23 @@ func (r *RowEncoder) SetRequest(field RequestField, c Cell) {
 	case row.has[field] && !field.isList():
 		r.Reject("duplicate field %q: remove one", field)
 	case field != WeightsField:
-		r.addID(field, c)
+		r.addID(field, r.asText(c))
 	case !c.Missing:
-		r.addWeight(c.Text)
+		r.addWeight(c)
 	}
 	row.has[field] = true
 }
 
-func (r *RowEncoder) addWeight(text []byte) {
-	weight, ok := decimal.Float64(text)
+func (r *RowEncoder) addWeight(c Cell) {
+	weight, ok := c.Number, c.Binary
+	if !ok {
+		weight, ok = decimal.Float64(c.Text)
+	}
 	if !ok { // it may be the type of an event
-		weight, ok = r.schema.events.MappedWeight(text)
+		weight, ok = r.schema.events.MappedWeight(c.Text)
 	}
 	if !ok || !(weight >= 0 && weight <= math.MaxFloat32) {
-		r.Reject("the weight %s is invalid: give a finite number of 0 or more", table.Quote(text))
+		r.Reject("the weight %s is invalid: give a finite number of 0 or more", table.Quote(c.AppendText(nil)))
 	}
 	r.requests.row.weights = append(r.requests.row.weights, float32(weight))
 }

@@ -54,7 +54,7 @@ func (r *RowEncoder) SetShared(set func()) {
 		shared.isReading = false
 	default:
 		for _, c := range shared.cells {
-			r.setInput(c.input, c.Cell, c.exact)
+			r.setInput(c.input, &c.Cell, c.exact)
 		}
 	}
 }
@@ -65,11 +65,8 @@ func (s *sharedFields) reset() {
 	s.isReading = false
 }
 
-// note keeps a cell if it is a shared one.
+// note keeps a shared cell.
 func (s *sharedFields) note(input int, c Cell, exact bool) {
-	if !s.isReading {
-		return
-	}
 	if _, isList := s.lists[input]; isList && exact { // a row may override a field in another case
 		c = Cell{Missing: true}
 	}

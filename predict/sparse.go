@@ -17,15 +17,29 @@ import (
 	"parley/internal/rows/table"
 )
 
-// sparseBuffer is the state of a RowEncoder for models with sparse input (libsvm, vw, bag of words). Each row
-// becomes a line of text, whatever form it arrives in, so the training parser alone decides what ids and
-// values mean.
+// sparseBuffer is the state of a RowEncoder for models with sparse input (libsvm, vw, bag of words). A row of binary
+// numbers is kept as such, and any other becomes a line of text. The training parser gets both, so it alone decides
+// what ids and values mean.
 type sparseBuffer struct {
 	parser interface {
 		Parse(dst *batch.CSR, at *table.RowOffsets, bad *table.BadRows, text []byte)
 	}
-	bad table.BadRows
-	row sparseRowForm
+	libsvm libsvm.Parser // the parser, unless the model reads vw
+	bad    table.BadRows
+	row    sparseRowForm
+	// features are the binary numbers of the batch.
+	features []libsvm.Feature
+	ends     []sparseRowEnd // of the complete rows
+}
+
+// sparseRowEnd says where a row ends in RowEncoder.text and in sparseBuffer.features. It has a part of only one.
+type sparseRowEnd struct{ text, features int }
+
+// reset drops all rows.
+func (s *sparseBuffer) reset() {
+	s.row = sparseRowForm{}
+	s.features = s.features[:0]
+	s.ends = s.ends[:0]
 }
 
 // sparseRowForm records in which forms the current row's features were given.
@@ -39,7 +53,8 @@ type sparseRowForm struct {
 func (r *RowEncoder) prepareSparse() {
 	s := r.schema
 	r.maxRowBytes = maxSparseBytes
-	r.sparse.parser = &libsvm.Parser{Base: libsvm.Base(s.firstID), HashBits: s.hashBits, Unlabeled: true, Queries: true}
+	r.sparse.libsvm = libsvm.Parser{Base: libsvm.Base(s.firstID), HashBits: s.hashBits, Unlabeled: true, Queries: true}
+	r.sparse.parser = &r.sparse.libsvm
 	if s.vw {
 		r.sparse.parser = &vw.Parser{Bits: cmp.Or(s.hashBits, vw.DefaultBits), Unlabeled: true}
 	}
@@ -52,12 +67,12 @@ func (r *RowEncoder) setSparse(name []byte, c Cell) {
 	switch row := &r.sparse.row; {
 	case isID(name):
 		row.ids = true
-		r.feature(name, c)
+		r.namedFeature(name, c)
 	case string(name) == FeaturesField:
-		r.line(c)
+		r.line(r.asText(c))
 	case string(name) == TextField && r.schema.words != nil:
 		row.lines++
-		r.bag(c.Text)
+		r.bag(r.asText(c).Text)
 	default:
 		if r.OnIgnored != nil {
 			r.OnIgnored(name)
@@ -70,7 +85,7 @@ func (r *RowEncoder) setSparse(name []byte, c Cell) {
 }
 
 func (r *RowEncoder) addSparse(c Cell) {
-	if r.added == 0 && !c.Plain && !c.Missing {
+	if r.added == 0 && !c.Plain && !c.Binary && !c.Missing {
 		if _, number := decimal.Float64(c.Text); !number {
 			r.line(c)
 			return
@@ -78,15 +93,40 @@ func (r *RowEncoder) addSparse(c Cell) {
 	}
 	r.sparse.row.dense = true
 	if !isZero(c) {
-		var id [20]byte
-		r.feature(strconv.AppendInt(id[:0], int64(r.schema.firstID+r.added), 10), c)
+		r.numberedFeature(uint64(r.schema.firstID+r.added), c)
 	}
 }
 
-func isZero(c Cell) bool { return c.Missing || string(c.Text) == "0" || string(c.Text) == "0.0" }
+func isZero(c Cell) bool {
+	return c.Missing || c.Binary && c.Number == 0 || string(c.Text) == "0" || string(c.Text) == "0.0"
+}
 
-// feature adds an id:value pair to the current row. Zeros are left out, as in libsvm files.
-func (r *RowEncoder) feature(id []byte, c Cell) {
+// namedFeature adds a value to the current row, given the digits of its id.
+func (r *RowEncoder) namedFeature(digits []byte, c Cell) {
+	if c.Binary {
+		if id, err := strconv.ParseUint(string(digits), 10, 64); err == nil {
+			r.numberedFeature(id, c)
+			return
+		}
+	}
+	r.writeFeature(digits, r.asText(c))
+}
+
+// numberedFeature adds a value to the current row. One that is wrong is written, so that the parser explains it.
+func (r *RowEncoder) numberedFeature(id uint64, c Cell) {
+	value := float32(c.Number)
+	switch isFinite := value-value == 0; {
+	case !c.Binary || !isFinite || id < uint64(r.schema.firstID) && r.schema.hashBits == 0:
+		var digits [20]byte
+		r.writeFeature(strconv.AppendUint(digits[:0], id, 10), r.asText(c))
+	case c.Number != 0 && r.fits(numberBytes):
+		r.sparse.features = append(r.sparse.features, libsvm.Feature{ID: id, Value: value})
+		r.numbers++
+	}
+}
+
+// writeFeature adds an id:value pair to the text of the current row. Zeros are left out, as in libsvm files.
+func (r *RowEncoder) writeFeature(id []byte, c Cell) {
 	if r.schema.firstID == 1 && r.schema.hashBits == 0 && string(id) == "0" {
 		r.Reject("it has the feature id 0, but the model's ids start at 1: count from 1")
 	}
@@ -138,10 +178,8 @@ func (r *RowEncoder) vector(text []byte) {
 	} else if r.schema.hashBits == 0 && v.Size != r.schema.columns {
 		r.Reject("%s", table.WhyBadLength(FeaturesField, v.Size, r.schema.columns))
 	}
-	var id, value [32]byte
 	for _, e := range v.Elements {
-		r.feature(strconv.AppendInt(id[:0], int64(r.schema.firstID+e.Index), 10),
-			Cell{Text: strconv.AppendFloat(value[:0], e.Value, 'g', -1, 32)})
+		r.numberedFeature(uint64(r.schema.firstID+e.Index), Cell{Number: e.Value, Binary: true})
 	}
 }
 
@@ -192,20 +230,55 @@ func (r *RowEncoder) endSparse() {
 	case row.ignored && !numbered && row.lines == 0:
 		r.Reject("it lacks the field %q, with %s%s", FeaturesField, r.example(), r.ignoredFieldsHint())
 	}
-	switch { // the parser would skip an empty line
-	case len(r.text) > r.begin:
-	case s.vw:
-		r.text = append(r.text, '|')
-	default:
-		r.text = append(r.text, '0')
+	b := &r.sparse
+	var begin sparseRowEnd
+	if len(b.ends) > 0 {
+		begin = b.ends[len(b.ends)-1]
 	}
-	r.text = append(r.text, '\n')
+	switch {
+	case len(r.text) > begin.text: // any numbers join the text
+		r.text = appendLine(r.text, b.features[begin.features:])
+		b.features = b.features[:begin.features]
+	case s.vw: // the parser would skip an empty line
+		r.text = append(r.text, "|\n"...)
+	}
+	b.ends = append(b.ends, sparseRowEnd{len(r.text), len(b.features)})
+}
+
+// appendLine appends features in the format of libsvm, and ends the line.
+func appendLine(dst []byte, features []libsvm.Feature) []byte {
+	for _, f := range features {
+		dst = append(strconv.AppendUint(dst, f.ID, 10), ':')
+		dst = append(decimal.AppendFloat32(dst, f.Value), ' ')
+	}
+	return append(dst, '\n')
+}
+
+// parse appends the rows of some lines, if there are any.
+func (s *sparseBuffer) parse(dst *batch.CSR, lines []byte) {
+	if len(lines) > 0 {
+		s.parser.Parse(dst, nil, &s.bad, lines)
+	}
 }
 
 func (r *RowEncoder) makeSparse() table.BadRows {
 	s := &r.sparse
 	s.bad = s.bad[:0]
-	s.parser.Parse(&r.encoded, nil, &s.bad, r.text)
+	r.encoded.Reserve(len(s.ends), len(s.features))
+	var begin sparseRowEnd
+	parsed := 0 // bytes of the text, whose consecutive lines are parsed at once
+	for _, end := range s.ends {
+		if features := s.features[begin.features:end.features]; end.text == begin.text {
+			s.parse(&r.encoded, r.text[parsed:end.text])
+			parsed = end.text
+			if !s.libsvm.AppendUnsorted(&r.encoded, 0, features) {
+				s.parse(&r.encoded, appendLine(nil, features)) // which says what is wrong
+			}
+		}
+		begin = end
+	}
+	s.parse(&r.encoded, r.text[parsed:])
+	s.reset()
 	if r.applier != nil {
 		r.applier.ApplySparse(&r.encoded, &s.bad)
 	}

@@ -15,7 +15,7 @@ func TestVectorsAsSparseRows(t *testing.T) {
 	} {
 		r := &RowEncoder{maxRowBytes: maxSparseBytes, schema: &Schema{columns: 5, firstID: 1}}
 		r.line(Cell{Text: []byte(text)})
-		if got := string(r.text); r.fault == "" && got != want || r.fault != "" && !strings.Contains(r.fault, want) {
+		if got := strings.TrimSuffix(string(appendLine(nil, r.sparse.features)), "\n"); r.fault == "" && got != want || r.fault != "" && !strings.Contains(r.fault, want) {
 			t.Errorf("%s: %q, %s, want %q", text, got, r.fault, want)
 		}
 	}

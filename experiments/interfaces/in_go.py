@@ -13,7 +13,7 @@ from sklearn import linear_model
 
 
 def go_packages(data: Inputs) -> Iterator[Case]:
-    """A logistic regression of a Parquet file, and its predictions for a matrix, which Go takes row by row."""
+    """A logistic regression of a Parquet file, and its predictions for a matrix."""
     source = Path(__file__).with_name("ingo")
     usual = {name: value for name, value in os.environ.items() if name != "XDG_CACHE_HOME"}  # It keeps Go's cache.
     subprocess.run(["go", "build", "-o", Path("ingo").absolute()], cwd=source, env=usual, check=True)

@@ -58,7 +58,7 @@ func (d datatype) count(data []byte) (n int) {
 	return n
 }
 
-// cut returns the first value of data, and the rest. Numbers are formatted into room.
+// cut returns the first value of data, and the rest. Booleans and long integers are formatted into room.
 func (d datatype) cut(room, data []byte) (cell predict.Cell, rest []byte) {
 	var word [8]byte
 	copy(word[:d.size], data)
@@ -69,21 +69,21 @@ func (d datatype) cut(room, data []byte) (cell predict.Cell, rest []byte) {
 	case d.family == booleans:
 		return predict.Cell{Text: strconv.AppendBool(room, bits != 0)}, rest
 	case d.family == signed:
-		return predict.Cell{Text: strconv.AppendInt(room, int64(bits)<<unused>>unused, 10), Plain: true}, rest
+		return predict.Int(room, int64(bits)<<unused>>unused), rest
 	case d.family == unsigned:
-		return predict.Cell{Text: strconv.AppendUint(room, bits, 10), Plain: true}, rest
+		return predict.Uint(room, bits), rest
 	case d.size == 4:
-		return predict.Float(room, float64(math.Float32frombits(uint32(bits))), 32), rest
+		return predict.Float32(math.Float32frombits(uint32(bits))), rest
 	}
-	return predict.Float(room, math.Float64frombits(bits), 64), rest
+	return predict.Float(math.Float64frombits(bits)), rest
 }
 
-// round normalizes a JSON number to the text that the same value would get in a binary tensor. This undoes the
+// round normalizes a JSON number to the cell that the same value would be in a binary tensor. This undoes the
 // formatting of clients, which write the float32 0.1 as 0.10000000149011612, and the id 3 as 3.0.
-func (d datatype) round(room []byte, cell predict.Cell) predict.Cell {
+func (d datatype) round(cell predict.Cell) predict.Cell {
 	if d == (datatype{floats, 4}) && cell.Plain {
 		if x, ok := decimal.Float64(cell.Text); ok && x == float64(float32(x)) {
-			return predict.Float(room, x, 32)
+			return predict.Float32(float32(x))
 		}
 	}
 	if whole, ok := bytes.CutSuffix(cell.Text, []byte(".0")); ok && d.family == floats && cell.Plain {

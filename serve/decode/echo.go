@@ -333,6 +333,9 @@ func (e *Echo) cell(c predict.Cell, isBool bool) {
 	switch {
 	case c.Missing:
 		e.text = append(e.text, "null"...)
+	case c.Binary:
+		var room [32]byte
+		e.number(c.AppendText(room[:0]))
 	case c.Plain:
 		e.number(c.Text)
 	case isBool && (string(c.Text) == "true" || string(c.Text) == "false"):

@@ -97,11 +97,10 @@ func (e *Echo) tableRow(b *table.Batch, row int, fields []columnar.Field, want [
 
 // list adds a cell in the form of columnar.File.ReadLists as an array.
 func (e *Echo) list(cell []byte, kind columnar.ListKind) {
-	var room [40]byte
 	e.text = append(e.text, '[')
 	if kind.HasNumbers() {
 		for _, x := range columnar.Numbers(cell) {
-			e.cell(predict.Float(room[:0], x, 64), false)
+			e.cell(predict.Float(x), false)
 			e.text = append(e.text, ',')
 		}
 	} else if len(cell) > 0 {

@@ -63,9 +63,15 @@ func (s *Sink) table(b *table.Batch, fields []columnar.Field, want []int, ignore
 				s.Rows.SetVector(field.Name, columnar.Numbers(c.Cell(row)))
 				continue
 			}
-			text = c.AppendText(text[:0], row)
-			s.Rows.Set([]byte(field.Name), predict.Cell{Text: text, Missing: c.IsMissing(row), Plain: field.IsNumber(), Zone: zones[i],
-				Binary: c.Kind == table.Number})
+			cell := predict.Cell{Missing: c.IsMissing(row), Plain: field.IsNumber(), Zone: zones[i]}
+			if c.Kind == table.Number && !cell.Missing {
+				cell.Number = c.Numbers[row]
+				cell.Binary = true
+			} else {
+				text = c.AppendText(text[:0], row)
+				cell.Text = text
+			}
+			s.Rows.Set([]byte(field.Name), cell)
 		}
 		s.Echo.parquetRow(b, row, fields, want, ignored)
 		if err := s.End(); err != nil {

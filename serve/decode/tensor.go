@@ -85,7 +85,7 @@ func (s *Sink) next(t *tensor) (cell predict.Cell) {
 			t.data.Enter()
 			t.data.More()
 		}
-		cell = t.datatype.round(s.buffer[:0], s.cell(t.name, &t.data))
+		cell = t.datatype.round(s.cell(t.name, &t.data))
 	}
 	return s.inTensor(t.name, cell)
 }
@@ -93,7 +93,7 @@ func (s *Sink) next(t *tensor) (cell predict.Cell) {
 // inTensor treats an empty string as a missing value, since tensors have no null, unless the model knows it as a
 // category.
 func (s *Sink) inTensor(name []byte, cell predict.Cell) predict.Cell {
-	if len(cell.Text) == 0 {
+	if len(cell.Text) == 0 && !cell.Binary {
 		in := s.Model.Input(name)
 		cell.Missing = cell.Missing || in == nil || len(in.Known) == 0 || in.Known[0] != ""
 	}

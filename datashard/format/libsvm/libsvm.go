@@ -44,7 +44,7 @@ type Parser struct {
 
 	order    []uint64 // a row's features, with the id or hashed column in the high bits and the value in the low
 	sorter   batch.RowSorter
-	features []unsortedFeature // scratch space for a row whose ids are not in ascending order
+	features []Feature // scratch space for a row whose ids are not in ascending order
 	plainScratch
 }
 

@@ -53,10 +53,6 @@ func predict(matrix []float64, columns int) error {
 	if err != nil {
 		return err
 	}
-	for row := range slices.Chunk(matrix, columns) {
-		if _, err := m.Predict(model.Dense(row)); err != nil {
-			return err
-		}
-	}
-	return nil
+	_, err = m.PredictAll(nil, slices.Collect(slices.Chunk(model.Dense(matrix), columns)))
+	return err
 }

@@ -98,3 +98,22 @@ func TestFloat64OfAllLengths(t *testing.T) {
 		checkFloat64(t, nearTie)
 	}
 }
+
+func TestWiden(t *testing.T) {
+	g := rand.New(rand.NewPCG(1, 2))
+	for i := range 300000 {
+		x := []float32{
+			math.Float32frombits(g.Uint32()),
+			float32(g.NormFloat64()),
+			float32(float64(g.IntN(100000)) / power[g.IntN(12)]),
+			float32(math.Ldexp(1, g.IntN(60)-50)),
+		}[i%4]
+		want, _ := strconv.ParseFloat(strconv.FormatFloat(float64(x), 'g', -1, 32), 64)
+		if float64(x) == math.Trunc(float64(x)) {
+			want = float64(x)
+		}
+		if got := Widen(x); got != want && x == x {
+			t.Fatalf("%g: got %v, want %v", x, got, want)
+		}
+	}
+}

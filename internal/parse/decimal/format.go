@@ -2,6 +2,7 @@ package decimal
 
 import (
 	"bytes"
+	"math"
 	"math/big"
 	"strconv"
 	"strings"
@@ -42,6 +43,26 @@ func AppendFloat32(dst []byte, x float32) []byte {
 		return strconv.AppendInt(dst, int64(i), 10)
 	}
 	return strconv.AppendFloat(dst, float64(x), 'g', -1, 32)
+}
+
+// Widen returns the float64 that the fewest digits of x stand for: 0.1 for the float32 0.1, not 0.10000000149. Whole
+// numbers keep their value.
+func Widen(x float32) float64 {
+	exact := float64(x)
+	if exact == math.Trunc(exact) {
+		return exact
+	}
+	// x has 24 bits, so its products with the powers up to 10^12 are exact. 2^10 is about 10^3, so the first number of
+	// places gives at most 6 digits, and no two decimals of that length are the same float32.
+	_, exponent := math.Frexp(exact)
+	for places := max(1, (16-exponent)*3/10); places <= 12; places++ {
+		if short := math.RoundToEven(exact*power[places]) / power[places]; float32(short) == x {
+			return short
+		}
+	}
+	var room [24]byte
+	short, _ := strconv.ParseFloat(string(strconv.AppendFloat(room[:0], exact, 'e', -1, 32)), 64)
+	return short
 }
 
 // CutDigits splits a text after its leading digits.
