@@ -48,6 +48,13 @@ class DCN(nn.Module):
         return nn.functional.binary_cross_entropy_with_logits(out["logit"], label)
 
 
+class Shallow(DCN):
+    """Has the same parameters, but skips the layers, so that the work around the steps is quick to measure."""
+
+    def dense(self, first: Tensor) -> dict[str, Tensor]:
+        return {"logit": first.mean(1) + sum(weight.mean() for weight in self.deep.parameters())}
+
+
 class Wide(DCN):
     """Has tables that are larger than any node."""
 

@@ -6,6 +6,7 @@ Run it with a Python that has torch. Further job keys follow --, as in parley tr
 
 import argparse
 import json
+import os
 import signal
 import subprocess
 import sys
@@ -73,6 +74,26 @@ def one_core(o: Options, directory: Path) -> None:
     print(f"Parley's rows per second over PyTorch's: {loop / seconds:.2f}")
 
 
+def own_seconds(o: Options, directory: Path, epochs: int) -> float:
+    """Returns the processor time of a job without that of its model process."""
+    job = [*write_job(o, directory, workers=1, module="Shallow"), f"run.epochs={epochs}"]
+    command = [o.parley, "train", *job, f"output={directory}/out-{epochs}"]
+    environment = os.environ | {"XDG_CACHE_HOME": f"{directory}/cache-{epochs}"}
+    with subprocess.Popen(command, env=environment, stdout=subprocess.DEVNULL) as process:
+        os.waitid(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT)  # its times stay readable
+        user, system = Path(f"/proc/{process.pid}/stat").read_text().rpartition(")")[2].split()[11:13]
+    if process.returncode != 0:
+        sys.exit("error: the job has failed")
+    return (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
+
+
+def overhead(o: Options, directory: Path) -> None:
+    one, three = (own_seconds(o, directory, epochs) * 1e6 / o.rows for epochs in (1, 3))
+    print(
+        f"microseconds for each row: {one:.1f} in a job of one epoch, and {(three - one) / 2:.1f} in each further one"
+    )
+
+
 def train_on_rack(o: Options, job: list[str], *limits: str) -> rack.Outcome:
     shape = [f"--nodes={o.nodes}", "--seconds=3600", "--allow-exec", *limits]
     outcome = rack.train(rack.parse_options([str(o.parley), *shape, "--", *job]))
@@ -117,7 +138,13 @@ def large_tables(o: Options, directory: Path) -> None:
 
 
 def main() -> None:
-    commands = {"one-core": one_core, "rack": on_rack, "ddp": data_parallel, "large": large_tables}
+    commands = {
+        "one-core": one_core,
+        "overhead": overhead,
+        "rack": on_rack,
+        "ddp": data_parallel,
+        "large": large_tables,
+    }
     parser = argparse.ArgumentParser(description=__doc__)
     add = parser.add_argument
     add("command", choices=commands)
