@@ -22,6 +22,7 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from ._command import binary
+from ._process import end_child
 from ._scratch import StrPath, scratch_directory
 
 # The child scores the parts of a request in parallel. Other threads wait for one request, not for a whole input.
@@ -156,11 +157,7 @@ def _close(process: subprocess.Popen[bytes], connection: socket.socket, arrays: 
     with contextlib.suppress(OSError):  # It flushes what a failed request has left.
         arrays.close()
     connection.close()
-    if os.getpid() == parent:
-        process.kill()
-        process.wait()
-    else:
-        process.returncode = 0  # After a fork it is not ours to wait for.
+    end_child(process, parent)
 
 
 class Predictor:

@@ -97,12 +97,17 @@ def inherited(env: Mapping[str, str]) -> object:
     return os.getpid(), os.geteuid(), cores, directory.st_dev, directory.st_ino, env
 
 
-def _close(child: subprocess.Popen[bytes], files: contextlib.ExitStack, parent: int) -> None:
+def end_child(child: subprocess.Popen[bytes], parent: int) -> None:
+    """End a process that the process `parent` has started, unless this is a fork of that."""
     if os.getpid() == parent:
         child.kill()
         child.wait()
     else:
         child.returncode = 0  # After a fork it is not ours to wait for.
+
+
+def _close(child: subprocess.Popen[bytes], files: contextlib.ExitStack, parent: int) -> None:
+    end_child(child, parent)
     files.close()
 
 
