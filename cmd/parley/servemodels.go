@@ -54,13 +54,18 @@ func (o *serveOptions) entries(args []string, remote *node.Remote) ([]serve.Entr
 	}
 	entries := make([]serve.Entry, len(args))
 	for i := range entries {
+		show := printOfModel
+		if len(entries) > 1 {
+			show = func(line string) { printOfModel(names[i] + ": " + line) }
+		}
 		entries[i] = serve.Entry{Name: names[i], Loader: loader.Loader{Store: remote, Path: job.Location(paths[i]),
 			Corpus: job.Location(corpora[i]), Warn: warner("input"), Keep: kept[i], Cache: cache,
 			Require: required[i], RequireData: job.Location(rows[i]), Encoding: o.encoding,
-			AllowExec: o.code.allowExec, Device: o.code.device, Print: printOfModel}}
+			AllowExec: o.code.allowExec, Device: o.code.device, Print: show}}
 		entries[i].ContractFile = o.contractFile(names[i], paths[i])
 		if shadows[i] != "" {
-			entries[i].Shadow = loader.Loader{Store: remote, Path: job.Location(shadows[i]), AllowExec: o.code.allowExec, Device: o.code.device, Print: printOfModel}
+			entries[i].Shadow = loader.Loader{Store: remote, Path: job.Location(shadows[i]),
+				AllowExec: o.code.allowExec, Device: o.code.device, Print: show}
 		}
 	}
 	return entries, nil

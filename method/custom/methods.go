@@ -90,7 +90,8 @@ func checkArguments(m *usermodel.Method, e *usermodel.Encoding) error {
 	for _, a := range m.Arguments {
 		if !isColumn(a) && (!a.Optional || !slices.ContainsFunc(m.Arguments, isColumn)) {
 			return param.Errorf(param.Invalid, "the argument %s of %s is no column that the model has read in "+
-				"training: name it after one of %s", a.Name, m.Name, strings.Join(columns, ", "))
+				"training: name it after one of %s. In place of a dictionary, take each column as an argument",
+				a.Name, m.Name, strings.Join(columns, ", "))
 		}
 	}
 	return nil
