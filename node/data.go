@@ -3,9 +3,11 @@ package node
 import (
 	"context"
 	"log/slog"
+	"strings"
 	"time"
 
 	"parley/datashard/connector/objectstore"
+	"parley/internal/storage/checkpoint"
 	"parley/internal/storage/datafile"
 	"parley/internal/storage/partition"
 	"parley/internal/storage/source"
@@ -58,3 +60,16 @@ func (o remoteObject) Sequential() bool    { return o.Object().Sequential }
 
 // Commit tells datashard/location whether the writer of the object has finished its directory.
 func (o remoteObject) Commit() datafile.Commit { return o.Object().Commit }
+
+// Checkpoints returns the checkpoint store that a job names: a directory, or a prefix of S3 as s3://bucket/prefix.
+// Nothing is read or written yet. Errors are Invalid: another kind of URL, or credentials that cannot be used.
+func (r *Remote) Checkpoints(to string) (checkpoint.Store, error) {
+	if !strings.Contains(to, "://") {
+		return checkpoint.Folder(to), nil
+	}
+	prefix, err := r.remote.Prefix(to)
+	if err != nil {
+		return nil, err // a nil *Prefix would be a Store
+	}
+	return prefix, nil
+}

@@ -24,8 +24,9 @@
 //   - server.go creates the parts of a Server, and runs the tick. environment.go has what the parts share, and
 //     clock.go their clock.
 //   - jobs.go has the calls that change jobs. status.go and summary.go describe jobs and nodes.
-//   - uploads.go tells the nodes which uploaded files jobs still need, so that these are not evicted. plans.go gives
-//     the coordinator's own node the plans of the running jobs, so that it keeps room on its disk for their models.
+//   - uploads.go tells the nodes which uploaded files jobs still need, so that these are not evicted.
+//     Server.WithPlans gives the coordinator's own node the plans of the running jobs, so that it keeps room on its
+//     disk for their models.
 //   - leader.go follows the leadership of a Raft group.
 //
 // Nodes (membership decides which nodes are members, and linkWatcher when the jobs may use them):

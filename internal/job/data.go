@@ -1,5 +1,11 @@
 package job
 
+import (
+	"encoding/json"
+	"reflect"
+	"strconv"
+)
+
 // Data holds the training and test data, and how features are built from them.
 type Data struct {
 	Train Source  `json:"train" jsonschema:"required" jsonschema_description:"Training data."`
@@ -89,4 +95,56 @@ type Quality struct {
 	Range      map[string][]float64 `json:"range,omitempty" jsonschema:"minItems=2,maxItems=2" jsonschema_description:"Allowed minimum and maximum, by column."`
 	Labels     []float64            `json:"labels,omitempty" jsonschema_description:"Allowed labels."`
 	Unique     string               `json:"unique,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column whose values must be unique."`
+}
+
+// ColumnNames is one column name or a list of them. A single name is written as a string, in the
+// job file and in JSON.
+type ColumnNames []string
+
+var namesType = reflect.TypeFor[ColumnNames]()
+
+// MarshalJSON writes a single name as a string.
+func (n ColumnNames) MarshalJSON() ([]byte, error) {
+	if len(n) == 1 {
+		return json.Marshal(n[0])
+	}
+	return json.Marshal([]string(n))
+}
+
+// UnmarshalJSON reads a string or a list of strings.
+func (n *ColumnNames) UnmarshalJSON(text []byte) error {
+	if text[0] != '"' {
+		return json.Unmarshal(text, (*[]string)(n))
+	}
+	*n = ColumnNames{""}
+	return json.Unmarshal(text, &(*n)[0])
+}
+
+// TableVersion is a Delta version number, or an Iceberg snapshot id, branch or tag. "" is the latest.
+type TableVersion string
+
+// NumberOf returns the version with a number.
+func NumberOf(n int64) TableVersion { return TableVersion(strconv.FormatInt(n, 10)) }
+
+// Number returns the number, and false for names.
+func (v TableVersion) Number() (int64, bool) {
+	n, err := strconv.ParseInt(string(v), 10, 64)
+	return n, err == nil && n >= 0 && NumberOf(n) == v
+}
+
+// MarshalJSON writes numbers as such.
+func (v TableVersion) MarshalJSON() ([]byte, error) {
+	if _, ok := v.Number(); ok {
+		return []byte(v), nil
+	}
+	return json.Marshal(string(v))
+}
+
+// UnmarshalJSON reads what MarshalJSON writes.
+func (v *TableVersion) UnmarshalJSON(text []byte) error {
+	if text[0] != '"' {
+		*v = TableVersion(text)
+		return nil
+	}
+	return json.Unmarshal(text, (*string)(v))
 }

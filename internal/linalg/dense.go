@@ -129,3 +129,33 @@ func Transpose[T any](dst, matrix []T, columns int) {
 		}
 	}
 }
+
+// Norms accumulates norms of float32 values that arrive in chunks; the result does not depend on the
+// chunk boundaries. The zero value is empty.
+type Norms struct {
+	Squares   float64 // x[0]² + x[1]² + … in that order
+	Absolutes float64 // |x[0]| + |x[1]| + …
+}
+
+// Add adds values.
+func (n *Norms) Add(x []float32) {
+	for _, v := range x {
+		n.Squares += square(v)
+		n.Absolutes += math.Abs(float64(v))
+	}
+}
+
+// FirstAtLeast returns the index of the first score that is at least floor, or len(scores) if there is none.
+func FirstAtLeast(scores []float32, floor float32) (i int) {
+	for ; i+8 <= len(scores); i += 8 {
+		s := scores[i : i+8 : i+8]
+		if !(s[0] < floor && s[1] < floor && s[2] < floor && s[3] < floor &&
+			s[4] < floor && s[5] < floor && s[6] < floor && s[7] < floor) {
+			break
+		}
+	}
+	for i < len(scores) && scores[i] < floor {
+		i++
+	}
+	return i
+}

@@ -148,3 +148,13 @@ func ScatterSquares(dst []float64, index []uint32, values []float32, scale float
 		dst[i] += float64(scale * product(values[j], values[j]))
 	}
 }
+
+// ScatterAdd adds src, which is as long as index, to elements of dst:
+//
+//	dst[index[i]] += src[i]
+func ScatterAdd(dst []float32, index []uint32, src []float32) {
+	checkLength(len(index), len(src))
+	for j, i := range index {
+		dst[i] += src[j]
+	}
+}

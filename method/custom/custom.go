@@ -6,8 +6,8 @@
 // A Runner has the processes of one job on one node. In the order of a job's life, it describes the model (runner.go),
 // checks it on a probe batch (probe.go), and makes the Learner with which workers train and evaluate (learner.go). Saved
 // applies a saved model (saved.go). All three turn rows into the arrays of a request in the same way (batch.go), and
-// keys.go says where the servers keep each tensor. They start with drawn rows (draw.go), or with those of an earlier
-// model (warmstart.go). methods.go calls forward and the other methods of a module, and ranking.go measures those of
+// keys.go says where the servers keep each tensor. They start with drawn rows, or with those of an earlier model
+// (warmstart.go). methods.go calls forward and the other methods of a module, and ranking.go measures those of
 // model.retrieval.
 //
 // node/agent and package predict call this package. Runner, Learner and Saved are safe for concurrent use.

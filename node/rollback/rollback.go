@@ -9,9 +9,11 @@ package rollback
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
+	"syscall"
 	"time"
 
 	"parley/coordinator"
@@ -325,4 +327,22 @@ func (r *rollback) writeCheckpoint(ctx context.Context, from storedCheckpoint) (
 	}
 	dir = checkpoint.Dir(m.Job, m.Version)
 	return dir, checkpoint.Commit(ctx, r.store, dir, &m)
+}
+
+// History returns the versions of an output, which is an absolute path or an s3:// URL. It takes no lock, and changes
+// nothing. The error is Invalid if the output has neither a version nor a rejected model.
+func History(ctx context.Context, output string, remote *node.Remote) (*versions.History, error) {
+	o, err := versions.Open(output, remote.Checkpoints)
+	if err != nil {
+		return nil, err
+	}
+	h, err := o.History(ctx)
+	if errors.Is(err, syscall.ENOTDIR) || err == nil && len(h.Versions) == 0 && h.Rejected == nil {
+		return nil, noVersions(o)
+	}
+	return h, err
+}
+
+func noVersions(o *versions.Output) error {
+	return param.Errorf(param.Invalid, "%s has no published versions: give the output of a job with run.publish", o)
 }

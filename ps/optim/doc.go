@@ -10,8 +10,8 @@
 //
 // # Files
 //
-// optim.go has Rule and New, settings.go the hyperparameters, schedule.go the learning rate schedules, and factors.go
-// the factors of single keys' penalties. The rules are in these files:
+// optim.go has Rule, New and the factors of single keys' penalties, settings.go the hyperparameters, and schedule.go the
+// learning rate schedules. The rules are in these files:
 //
 //   - sgd.go and adagrad.go have the local and the gradient form of these two. adaptive.go has the local AdaGrad that
 //     normalizes features, with which linear models train.
@@ -20,7 +20,7 @@
 //   - Three types wrap the server's half of another rule: servermomentum.go adds momentum for many workers, endless.go
 //     averages the weights of a stream, and deferred.go applies the L2 penalty only when a key is read.
 //
-// fullbatch.go has FullBatchOptimizer, and progress.go what it reports for display.
+// fullbatch.go has FullBatchOptimizer, and what it reports for display.
 //
 // # Local rules
 //

@@ -6,6 +6,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
+
+	"parley/internal/linalg/buffer"
 )
 
 // Copier is implemented by messages that are not protocol buffers (those of a
@@ -53,4 +55,9 @@ func moveMessage(dst, src any) error {
 	}
 	d.Elem().Set(s.Elem())
 	return nil
+}
+
+// Numbers converts between the integers of messages and their named types.
+func Numbers[To, From ~int | ~uint32 | ~uint64](list []From) []To {
+	return buffer.Map(list, func(x From) To { return To(x) })
 }

@@ -74,7 +74,7 @@ type Summary struct {
 	Targets  map[string]*Summary `json:"targets,omitempty"`
 	Reported Reported            `json:"reported,omitempty"`
 
-	// Ranking is that of a model that recommends, which has no other metrics, or of Batches (retrieval.go).
+	// Ranking is that of a model that recommends, which has no other metrics, or of Batches (AddRanks).
 	Ranking *Ranking `json:"ranking,omitempty"`
 	// Largest is the largest confidence in the loss of a model that recommends, or the largest label of Counts and
 	// Amounts.

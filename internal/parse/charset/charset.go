@@ -2,7 +2,7 @@
 // else in the one that the user has named, else in UTF-8. Nothing is guessed.
 //
 // [NewReader] decodes, and keeps invalid bytes invalid. [Check] finds them, in decoded text as well as in UTF-8 that is
-// read in place. mixed.go has the way in which releases up to 0.7.0 read Windows-1252. The functions have no state.
+// read in place. [Mixed] is the way in which releases up to 0.7.0 read Windows-1252. The functions have no state.
 package charset
 
 import (
@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/ianaindex"
 	"golang.org/x/text/encoding/unicode"
@@ -166,4 +167,23 @@ func Check(text []byte) (line int64) {
 		}
 	}
 	return 0
+}
+
+// Mixed names the way in which releases up to 0.7.0 read Windows-1252: a csv cell or a document is converted unless it
+// is valid UTF-8, and the rows of csv are hashed as they are stored. A job that they have begun finds its data hash,
+// and so its checkpoints, only in that way.
+const Mixed = "utf-8+windows-1252"
+
+// IsWindows1252 reports whether name is one of the names of that encoding.
+func IsWindows1252(name string) bool { return lookup(name) == charmap.Windows1252 }
+
+// AppendMixed appends a text of the encoding Mixed in UTF-8.
+func AppendMixed(dst, text []byte) []byte {
+	if utf8.Valid(text) {
+		return append(dst, text...)
+	}
+	for _, c := range text {
+		dst = utf8.AppendRune(dst, charmap.Windows1252.DecodeByte(c))
+	}
+	return dst
 }

@@ -10,9 +10,11 @@
 package batch
 
 import (
+	"runtime"
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/parallel"
 )
 
 // CSR has some rows with labels, in compressed sparse row form. Row i has the label
@@ -240,4 +242,69 @@ func (c *CSR) AppendDense(row []float32) {
 	c.Columns = c.Columns[:end]
 	c.Values = c.Values[:end]
 	c.Offsets = append(c.Offsets, uint32(end))
+}
+
+// OwnParts calls use with copies of consecutive runs of the rows, each renumbered as by Own(d), and stops at its first
+// error. A copy is valid during the call. It has at most the given number of distinct columns, or twice those of its
+// longest row if that is more: dense rows all have the same columns, so dividing them further would gain nothing.
+func (c *CSR) OwnParts(d int64, most int, use func(part *CSR) error) error {
+	var part CSR
+	for first, n := 0, c.Rows(); first < c.Rows(); {
+		part.Reset()
+		part.Reserve(0, 0)
+		allowed := most
+		for i := first; i < min(first+n, c.Rows()); i++ {
+			lo, hi := c.Offsets[i], c.Offsets[i+1]
+			part.AddRow(c, i, c.Columns[lo:hi], c.Values[lo:hi])
+			allowed = max(allowed, 2*int(hi-lo))
+		}
+		part.Own(d)
+		if len(part.Names) > allowed {
+			n = (part.Rows() + 1) / 2
+			continue
+		}
+		if err := use(&part); err != nil {
+			return err
+		}
+		first += n
+		if len(part.Names) <= allowed/2 {
+			n *= 2
+		}
+	}
+	return nil
+}
+
+// Transposed returns the nonzeros by column, of which there are d, and by row within each: those
+// of column i are offsets[i] to offsets[i+1].
+func (c *CSR) Transposed(d int) (offsets, rows []uint32, values []float32) {
+	// Each core takes a span of rows. It needs a counter for each column, so sparse matrices get fewer cores.
+	n, nonzeros := len(c.Offsets)-1, len(c.Columns)
+	next := make([][]uint32, min(runtime.GOMAXPROCS(0), (nonzeros+d)/(d+1)))
+	parallel.Do(len(next), nonzeros, func(span int) {
+		counts := make([]uint32, d)
+		for _, column := range c.Columns[c.Offsets[n*span/len(next)]:c.Offsets[n*(span+1)/len(next)]] {
+			counts[column]++
+		}
+		next[span] = counts
+	})
+	offsets = make([]uint32, d+1)
+	for column := range d {
+		end := offsets[column]
+		for _, own := range next {
+			own[column], end = end, end+own[column]
+		}
+		offsets[column+1] = end
+	}
+	rows, values = make([]uint32, nonzeros), make([]float32, nonzeros)
+	parallel.Do(len(next), nonzeros, func(span int) {
+		own := next[span]
+		for i := n * span / len(next); i < n*(span+1)/len(next); i++ {
+			for j := c.Offsets[i]; j < c.Offsets[i+1]; j++ {
+				to := &own[c.Columns[j]]
+				rows[*to], values[*to] = uint32(i), c.Values[j]
+				*to++
+			}
+		}
+	})
+	return offsets, rows, values
 }

@@ -4,6 +4,8 @@ import (
 	"math"
 	"math/rand/v2"
 	"reflect"
+	"runtime"
+	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -52,6 +54,66 @@ func TestAppendDense(t *testing.T) {
 		}
 		if !reflect.DeepEqual(got, want) {
 			t.Fatalf("%d columns: got %v, want %v", width, got, want)
+		}
+	}
+}
+
+func TestOwnParts(t *testing.T) {
+	const d, longest = 500, 9
+	g, rows := rand.New(rand.NewPCG(1, 2)), &CSR{Offsets: []uint32{0}}
+	for i := range 300 {
+		for _, column := range slices.Sorted(slices.Values(g.Perm(d)[:g.IntN(longest+1)])) {
+			rows.Columns, rows.Values = append(rows.Columns, uint32(column)), append(rows.Values, g.Float32())
+		}
+		rows.Labels, rows.Offsets = append(rows.Labels, float32(i)), append(rows.Offsets, uint32(len(rows.Columns)))
+	}
+	for most, mostParts := range map[int]int{0: 160, 100: 30, d: 1} {
+		var joined CSR
+		parts := 0
+		err := rows.OwnParts(d, most, func(part *CSR) error {
+			if len(part.Names) > max(most, 2*longest) {
+				t.Errorf("a part has %d columns, want at most %d", len(part.Names), most)
+			}
+			for _, column := range part.Columns {
+				joined.Columns = append(joined.Columns, part.Names[column])
+			}
+			joined.Labels = append(joined.Labels, part.Labels...)
+			parts++
+			return nil
+		})
+		if err != nil || parts > mostParts || !slices.Equal(joined.Labels, rows.Labels) || !slices.Equal(joined.Columns, rows.Columns) {
+			t.Errorf("at most %d columns: %d parts with %d rows, error %v", most, parts, joined.Rows(), err)
+		}
+	}
+}
+
+func TestTransposedIsTheSameOnAnyCores(t *testing.T) {
+	const d = 20
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
+	random := rand.New(rand.NewPCG(1, 2))
+	for _, n := range []uint32{0, 1, 7, 10_000} {
+		c := &CSR{Offsets: []uint32{0}}
+		var wantRows [d][]uint32
+		var wantValues [d][]float32
+		for row := range n {
+			for _, column := range random.Perm(d)[:random.IntN(d)] {
+				value := random.Float32()
+				c.Columns = append(c.Columns, uint32(column))
+				c.Values = append(c.Values, value)
+				wantRows[column] = append(wantRows[column], row)
+				wantValues[column] = append(wantValues[column], value)
+			}
+			c.Offsets = append(c.Offsets, uint32(len(c.Columns)))
+		}
+		for _, cores := range []int{1, 3, 16} {
+			runtime.GOMAXPROCS(cores)
+			offsets, rows, values := c.Transposed(d)
+			for column := range d {
+				lo, hi := offsets[column], offsets[column+1]
+				if !slices.Equal(rows[lo:hi], wantRows[column]) || !slices.Equal(values[lo:hi], wantValues[column]) {
+					t.Fatalf("%d rows on %d cores: column %d differs", n, cores, column)
+				}
+			}
 		}
 	}
 }

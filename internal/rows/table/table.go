@@ -144,3 +144,41 @@ type Batch struct {
 	used    []int
 	offsets []int // where every eighth value begins, for pickTexts
 }
+
+// Index finds columns by name in constant time. Tables may have hundreds of thousands of columns,
+// so code that looks up each of them must not search a list.
+type Index map[string]int
+
+// NewIndex indexes names. A name that is repeated has its first position.
+func NewIndex(names []string) Index {
+	x := make(Index, len(names))
+	for i, name := range slices.Backward(names) {
+		x[name] = i
+	}
+	return x
+}
+
+// Of returns the position of a name, or -1.
+func (x Index) Of(name string) int {
+	if i, ok := x[name]; ok {
+		return i
+	}
+	return -1
+}
+
+// Has reports whether a name is there.
+func (x Index) Has(name string) bool { return x.Of(name) >= 0 }
+
+// MarkHeaders marks the rows as bad that repeat the names of their two or more columns, as in files that were joined.
+func (b *Batch) MarkHeaders(names []string) {
+	for row := 0; row < b.Rows && len(names) > 1; row++ {
+		repeats := true
+		for i := 0; repeats && i < len(names); i++ {
+			c := &b.Columns[i]
+			repeats = c.Kind == Text && c.Codes == nil && !c.IsMissing(row) && string(c.Cell(row)) == names[i]
+		}
+		if repeats && !b.Bad.Has(row) {
+			b.Bad.Mark(row, "header", "the line repeats the header: remove it")
+		}
+	}
+}

@@ -5,6 +5,7 @@ package segment
 import (
 	"encoding/json"
 	"maps"
+	"time"
 
 	"parley/internal/param"
 )
@@ -119,3 +120,37 @@ func (e *GoneError) Error() string { return e.Message }
 
 // Unwrap gives the error its kind.
 func (e *GoneError) Unwrap() error { return param.Errorf(param.Invalid, "%s", e.Message) }
+
+// Layout says how the messages of a stream become rows. Like the features, it is derived from the stream's first rows,
+// and then stays fixed.
+type Layout struct {
+	// Connect enables the conventions of Kafka Connect: its encoded decimals are decoded to numbers, and Debezium's
+	// delete events are skipped.
+	Connect bool `json:"connect,omitempty"`
+	// Records has the fields of each Avro record, and serves as the Avro reader schema. The key is the prefix of the
+	// record's column names: "" for the top level, or "user." for a nested record in the field user.
+	Records map[string][]Field `json:"records,omitempty"`
+}
+
+// Field is a field of an Avro record.
+type Field struct {
+	Name    string   `json:"name"`
+	Aliases []string `json:"aliases,omitempty"`
+	// Default is the field's value in a message that lacks it, if the record's type name is Record. It is nil for null.
+	Default json.RawMessage `json:"default,omitempty"`
+	Record  string          `json:"record,omitempty"`
+}
+
+// Start says where in a stream a job begins. At most one field is set, and the zero value is the earliest row.
+type Start struct {
+	// Latest begins after the newest row.
+	Latest bool `json:"latest,omitempty"`
+	// Time begins with the rows that the source received at or after it.
+	Time time.Time `json:"time,omitzero"`
+	// Offsets has the first offset to read, by partition, as the report of a job shows them. Other partitions begin
+	// at their earliest row.
+	Offsets map[string]string `json:"offsets,omitempty"`
+}
+
+// IsEarliest reports whether s is the zero value.
+func (s Start) IsEarliest() bool { return !s.Latest && s.Time.IsZero() && len(s.Offsets) == 0 }

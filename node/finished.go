@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 
+	"parley/coordinator/coordserver"
 	"parley/internal/storage/source"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
@@ -16,4 +17,11 @@ func (n *Node) deliver(ctx context.Context, m *parleyv1.Deliver) (found bool, er
 	}
 	defer cl.Close()
 	return cl.Deliver(ctx, m, n.permit, source.Options{Logger: n.config.Logger})
+}
+
+// track has a job of this coordinator logged to MLflow, if the node does that.
+func (n *Node) track(log coordserver.JobLog) {
+	if t := n.config.Tracker; t != nil {
+		t.Add(log)
+	}
 }
