@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"parley/internal/param"
+	"parley/internal/parse/cell"
 	"parley/internal/parse/decimal"
 )
 
@@ -70,14 +71,14 @@ func (d *decoder) json(dst []byte, s *schema) []byte {
 			return appendFloat(dst, math.Float64frombits(binary.LittleEndian.Uint64(b)), 64)
 		}
 	case "string":
-		return appendString(dst, d.sized())
+		return cell.AppendListString(dst, d.sized())
 	case "bytes":
 		return appendBytes(dst, d.sized(), s)
 	case "fixed":
 		return appendBytes(dst, d.bytes(s.size), s)
 	case "enum":
 		if i := d.index(len(s.symbols)); !d.short {
-			return appendString(dst, []byte(s.symbols[i]))
+			return cell.AppendListString(dst, []byte(s.symbols[i]))
 		}
 	case "union":
 		if i := d.index(len(s.branches)); !d.short {
@@ -103,12 +104,12 @@ func (d *decoder) container(dst []byte, s *schema) []byte {
 	}
 	dst = append(dst, brackets[0])
 	for _, f := range s.fields {
-		dst = append(d.json(append(appendString(dst, []byte(f.name)), ':'), f.schema), ',')
+		dst = append(d.json(append(cell.AppendListString(dst, []byte(f.name)), ':'), f.schema), ',')
 	}
 	if s.items != nil {
 		d.blocks(func() {
 			if s.kind == "map" {
-				dst = append(appendString(dst, d.sized()), ':')
+				dst = append(cell.AppendListString(dst, d.sized()), ':')
 			}
 			dst = append(d.json(dst, s.items), ',')
 		})
@@ -169,20 +170,4 @@ func AppendDecimal(dst, b []byte, scale int) (_ []byte, ok bool) {
 		return fmt.Appendf(dst, "%de%d", n, -scale), true
 	}
 	return decimal.AppendScaled(dst, n, scale), true
-}
-
-func appendString(dst, text []byte) []byte {
-	const hex = "0123456789abcdef"
-	dst = append(dst, '"')
-	for _, c := range text {
-		switch {
-		case c == '"' || c == '\\':
-			dst = append(dst, '\\', c)
-		case c < ' ':
-			dst = append(dst, '\\', 'u', '0', '0', hex[c>>4], hex[c&15])
-		default:
-			dst = append(dst, c)
-		}
-	}
-	return append(dst, '"')
 }

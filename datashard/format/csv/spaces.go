@@ -3,6 +3,8 @@ package csv
 import (
 	"bytes"
 	"slices"
+
+	"parley/internal/parse/decimal"
 )
 
 // Tables with spaces come in two dialects. With the separator ' ', each space ends a cell, so two in succession enclose
@@ -19,7 +21,7 @@ func IsSpace(comma byte) bool { return comma == ' ' || comma == Blanks }
 func (c *cellSpan) scanSpaced(text []byte, i int, d Dialect) {
 	aligned := d.Comma == Blanks
 	if aligned {
-		i = skipBlanks(text, i)
+		i = decimal.SkipBlanks(text, i)
 	}
 	*c = cellSpan{start: i}
 	if text[i] == '"' && d.Quotes != Plain {
@@ -39,19 +41,11 @@ func (c *cellSpan) scanSpaced(text []byte, i int, d Dialect) {
 	}
 	c.stop = end
 	if aligned {
-		end = skipBlanks(text, end)
+		end = decimal.SkipBlanks(text, end)
 	}
 	if endsLine(text, end) {
 		c.stop = find(text, end, '\n')
 	}
-}
-
-// skipBlanks returns the index of the first byte from text[i] on that is neither a space nor a tab.
-func skipBlanks(text []byte, i int) int {
-	for text[i] == ' ' || text[i] == '\t' {
-		i++
-	}
-	return i
 }
 
 // isComment reports whether the line at text[i] is a comment. A space must follow its mark, since cells such as #N/A
