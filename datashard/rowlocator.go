@@ -63,7 +63,7 @@ func (l *rowLocator) eachRun(ctx context.Context, first, rows int64, buffer *ext
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		split, from := l.splitOf(first)
+		split, _ := l.splitOf(first)
 		e, err := l.bufferedExtent(ctx, first, end-first, buffer)
 		if err != nil {
 			return err
@@ -71,8 +71,6 @@ func (l *rowLocator) eachRun(ctx context.Context, first, rows int64, buffer *ext
 		file := split.File
 		run := rowRun{file: &l.files[file], layout: l.layouts[file], fileIndex: file,
 			data: e.Data, skip: e.Skip, offset: e.Offset, line: e.Line, first: first, rows: e.Rows}
-		// Part numbers the splits of a file from 0.
-		run.atFileStart = from == 0 && split.Part == 0
 		if run.typed() {
 			err = eachBlock(run, each)
 		} else {

@@ -26,16 +26,15 @@ import (
 
 // rowRun holds consecutive rows of one file: lines of text, or a block of typed rows.
 type rowRun struct {
-	file        *location.File // has the rows
-	layout      *fileLayout    // says where that file has the dataset's columns
-	fileIndex   int            // the position of the file in the listing
-	data        []byte         // whole lines that end with a newline, or a block
-	skip        int64          // the rows of the block before those of the run; 0 for text
-	offset      int64          // of the text in the decompressed file; 0 for typed rows
-	line        int64          // the number of its first line in the file, from 1
-	first       int64          // position of its first row in the dataset
-	rows        int64          // the number of its rows
-	atFileStart bool           // it begins with the first row of the file
+	file      *location.File // has the rows
+	layout    *fileLayout    // says where that file has the dataset's columns
+	fileIndex int            // the position of the file in the listing
+	data      []byte         // whole lines that end with a newline, or a block
+	skip      int64          // the rows of the block before those of the run; 0 for text
+	offset    int64          // of the text in the decompressed file; 0 for typed rows
+	line      int64          // the number of its first line in the file, from 1
+	first     int64          // position of its first row in the dataset
+	rows      int64          // the number of its rows
 }
 
 // typed reports whether the run is a block of typed rows, and not text.

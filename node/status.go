@@ -71,7 +71,9 @@ func jobOfStatus(m *parleyv1.JobStatus) *httpapi.Job {
 	if json.Unmarshal(m.GetWindow(), &j.Window) != nil { // the job has none
 		j.Window = nil
 	}
-	j.Utilization = m.GetTiming().GetUtilization()
+	var timing struct{ Utilization json.RawMessage }
+	json.Unmarshal(m.GetTiming(), &timing) // most jobs of a list have none
+	j.Utilization = timing.Utilization
 	j.Score, j.Validation = scoreOf(m.GetScore()), scoreOf(m.GetValidation())
 	if until := m.GetKeptUntil(); until != 0 {
 		j.KeptUntil = time.UnixMilli(until).UTC()

@@ -33,7 +33,8 @@ func TestStatusArrives(t *testing.T) {
 			"Jobs.Window.Partitions": "the same",
 			"Jobs.Submitted":         "milliseconds since 1970", "Jobs.KeptUntil": "milliseconds since 1970", "Members.Disk.Used": "see below", "Lost.Disk.Used": "the same"},
 	}.Check(t, m, StatusOf(m))
-	if got, want := string(StatusOf(m).Jobs[0].Utilization), string(m.Jobs[0].Timing.Utilization); got != want {
+	m.Jobs[0].Timing = []byte(`{"PerEpoch":3,"Utilization":{"summary":"busy"}}`)
+	if got, want := string(StatusOf(m).Jobs[0].Utilization), `{"summary":"busy"}`; got != want {
 		t.Errorf("utilization %q, want %q", got, want)
 	}
 	if got, want := StatusOf(m).Members[0].Disk.Free(), m.Members[0].Resources.DiskFree; got != float64(want) {

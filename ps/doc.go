@@ -40,7 +40,7 @@
 //
 // These keep their values in a row store (rowstore.go), where a row is the slots of one column, and not a row of data.
 // It is a flat array, or for a large span only the written rows, in pagedstore.go (with pagedaccess.go and
-// locate_*.go), hashstore.go or slabstore.go. penalty.go looks up the factors of the penalties, and huge_*.go ask for
+// locate_*.go), hashstore.go or slabstore.go. spec.go looks up the factors of the penalties, and huge_*.go ask for
 // huge pages.
 //
 // A full-batch method defines the state of a range itself, through the interfaces of method.go:

@@ -310,7 +310,7 @@ func TestStartFromFailsIfTheModelIsReplacedMeanwhile(t *testing.T) {
 	f.train(ofJob("model.l2=0.1").into("other"))
 	j := f.load("output=next")
 	r := f.begin(Request{})
-	_, err := r.applyWarmStart(t.Context(), j)
+	err := r.applyWarmStart(t.Context(), j)
 	f.must(err)
 	f.must(os.RemoveAll("out"))
 	f.must(os.Rename("other", "out"))

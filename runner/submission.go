@@ -129,7 +129,7 @@ func (s *submission) plan(ctx context.Context) (_ *Result, err error) {
 		s.warnf("force_ignored", "the stream continues despite --force: parley train --force starts it from scratch")
 	}
 	if !s.stored { // a resumed job gets its parameters from the checkpoint
-		_, err := s.applyWarmStart(ctx, j)
+		err := s.applyWarmStart(ctx, j)
 		if err != nil && (!j.IsStream() || s.Force || !s.continueWarmStart(ctx, j)) {
 			return nil, err
 		}

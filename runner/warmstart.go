@@ -15,13 +15,13 @@ import (
 	"parley/runner/survey"
 )
 
-// applyWarmStart records in the job what it needs of the model at model.start_from or model.init. It returns the
-// latter, or nil.
-func (r *run) applyWarmStart(ctx context.Context, j *job.Job) (*warmstart.Model, error) {
+// applyWarmStart records in the job what it needs of the model at model.start_from or model.init.
+func (r *run) applyWarmStart(ctx context.Context, j *job.Job) error {
 	if j.Model.StartFrom != "" {
-		return nil, r.resolveStart(ctx, j)
+		return r.resolveStart(ctx, j)
 	}
-	return r.applyInit(ctx, j)
+	_, err := r.applyInit(ctx, j)
+	return err
 }
 
 // applyInit opens the model of model.init and applies it to the job. It returns nil for a job without one.
@@ -45,7 +45,7 @@ func (r *run) applyInit(ctx context.Context, j *job.Job) (m *warmstart.Model, er
 func (r *run) continueWarmStart(ctx context.Context, j *job.Job) bool {
 	initial := j.Model.Init
 	j.Model.Init = job.Location(j.Output)
-	_, err := r.applyWarmStart(ctx, j)
+	err := r.applyWarmStart(ctx, j)
 	j.Model.Init = initial
 	return err == nil
 }

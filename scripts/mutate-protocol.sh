@@ -118,7 +118,7 @@ sim_raft "a member in a compacted log" node/raftgroup/ready.go 'c.wal.compact(ap
 sim_raft "the members after a restart" node/raftgroup/group.go 'if _, c.mu.members, err =' 'if _, _, err ='
 sim_raft "the fsync of the log before messages are sent" node/raftgroup/log.go 'return j.file.Sync()' 'return nil'
 sim_raft "the votes on disk" node/raftgroup/log.go 'errors.Join(j.append(stateRecord, r.HardState), j.memory.SetHardState(r.HardState))' 'j.memory.SetHardState(r.HardState)'
-sim_raft "the fsync of a compacted log" node/raftgroup/disk.go 'write(f), f.Sync()' 'write(f)'
+sim_raft "the fsync of a compacted log" node/raftgroup/log.go 'write(f), f.Sync()' 'write(f)'
 sim_raft "the entries after a snapshot" node/raftgroup/log.go 'if last > index {' 'if false {'
 
 tested ./coordinator/coordserver TestCoordinatorBusy "counting a pending message as a heartbeat" coordinator/coordserver/heartbeat.go 'if x.messagePending.Load() {' 'if false {'

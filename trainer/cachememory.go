@@ -18,13 +18,6 @@ import (
 // The budget counts the bytes that all jobs of the process use for rows, and to pin memory is to reserve it there. The
 // owner is any object of the caller that lives as long as the memory is used.
 
-// CacheMemory returns size zeroed bytes for data that a training method derives from its rows. If the node is short of
-// memory, they are backed by a temporary file and onDisk is true. They are valid only while owner is reachable. what
-// names the contents in the error message.
-func CacheMemory[T any](c *Config, owner *T, size int, what string) (memory []byte, onDisk bool, err error) {
-	return CacheMemoryLeaving(c, owner, size, 0, what)
-}
-
 // MemoryLimit returns how many bytes the node may use, or 0 if that is unknown.
 func (h *Host) MemoryLimit() int64 { return h.memory.limit }
 
@@ -45,8 +38,11 @@ func PinMemory[T any](owner *T, size int, headroom, limit int64) bool {
 	return true
 }
 
-// CacheMemoryLeaving is like CacheMemory, but leaves headroom bytes of memory for data that has more need of it.
-func CacheMemoryLeaving[T any](c *Config, owner *T, size int, headroom int64, what string) ([]byte, bool, error) {
+// CacheMemory returns size zeroed bytes for data that a training method derives from its rows. If the node is short of
+// memory, they are backed by a temporary file and onDisk is true. They are valid only while owner is reachable. It
+// leaves headroom bytes of memory for data that has more need of it. what names the contents in the error message.
+func CacheMemory[T any](c *Config, owner *T, size int, headroom int64,
+	what string) (memory []byte, onDisk bool, err error) {
 	var limit int64
 	if size > 0 && c.Memory != nil {
 		limit = c.Memory.Limit()
@@ -79,7 +75,7 @@ func (l *CacheList[T]) Grow(c *Config, n int, what string) error {
 	}
 	var item T
 	owner := new([]byte)
-	memory, _, err := CacheMemory(c, owner, (len(l.Items)+n)*3/2*int(unsafe.Sizeof(item)), what)
+	memory, _, err := CacheMemory(c, owner, (len(l.Items)+n)*3/2*int(unsafe.Sizeof(item)), 0, what)
 	if err == nil {
 		l.Items = append(buffer.View[T](memory)[:0], l.Items...)
 		l.owner = owner

@@ -50,7 +50,8 @@ type stragglerNote struct {
 
 // profileJob prints where the time of a job's workers and nodes goes.
 func profileJob(_ context.Context, _ *client.Client, s *parleyv1.StatusReply, id string, asJSON bool) error {
-	t := timingOf(s.GetJobs()[0].GetTiming())
+	var t coordinator.Timing
+	json.Unmarshal(s.GetJobs()[0].GetTiming(), &t) // there is none if the coordinator could not describe the job
 	if asJSON {
 		return printJSON(os.Stdout, profileOf(id, t))
 	}
@@ -58,16 +59,6 @@ func profileJob(_ context.Context, _ *client.Client, s *parleyv1.StatusReply, id
 		return err
 	}
 	return printUtilization(os.Stdout, t.Utilization)
-}
-
-func timingOf(m *parleyv1.Timing) coordinator.Timing {
-	t := coordinator.Timing{PerEpoch: param.Round(m.GetPerEpoch())}
-	json.Unmarshal(m.GetUtilization(), &t.Utilization) // there is none if nothing was measured
-	for _, w := range m.GetWorkers() {
-		t.Workers = append(t.Workers, coordinator.WorkerTiming{Worker: param.Worker(w.GetWorker()),
-			Node: param.NodeID(w.GetNode()), Spent: w.GetSpent().Value()})
-	}
-	return t
 }
 
 func profileOf(id string, t coordinator.Timing) jobProfile {

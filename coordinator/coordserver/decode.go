@@ -15,6 +15,7 @@ import (
 	"parley/coordinator"
 	"parley/internal/linalg/buffer"
 	"parley/internal/net/rpc"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/storage/scratch"
@@ -145,6 +146,6 @@ func decodeEvaluated(m *parleyv1.Evaluated) (coordinator.EvaluateResponse, error
 		return e, nil
 	}
 	var err error
-	e.Summary, err = rpc.FromSummary(m.GetSummary())
+	e.Summary, err = metric.Decode(m.GetSummary())
 	return e, err
 }

@@ -314,22 +314,6 @@ type checkpointExtra struct {
 // mustMarshal is for values that always have a JSON encoding. Metrics encode NaN as null.
 func mustMarshal(x any) []byte { return panics.Must(json.Marshal(x)) }
 
-// encodeTiming converts a job's timing for its status.
-func encodeTiming(t coordinator.Timing) *parleyv1.Timing {
-	m := &parleyv1.Timing{PerEpoch: uint64(t.PerEpoch)}
-	if t.Utilization != nil {
-		m.Utilization = mustMarshal(t.Utilization)
-	}
-	for _, w := range t.Workers {
-		m.Workers = append(m.Workers, &parleyv1.WorkerTiming{
-			Worker: uint32(w.Worker),
-			Node:   string(w.Node),
-			Spent:  parleyv1.SpentOf(w.Spent),
-		})
-	}
-	return m
-}
-
 // encodeSharedScan converts a data set's listing and the results of its scan. It returns nil for nil.
 func encodeSharedScan(s *coordinator.SharedScan) *parleyv1.SharedScan {
 	if s == nil {

@@ -282,7 +282,7 @@ func (a *agent) works(skip ...func(*parleyv1.CoordinatorMessage) bool) *agent {
 			}
 		case *parleyv1.CoordinatorMessage_Evaluate:
 			for _, u := range b.Evaluate.GetUnits() {
-				a.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Evaluated{Evaluated: &parleyv1.Evaluated{Job: b.Evaluate.GetJob(), Unit: u, Summary: rpc.Summary(metric.NewSummary(100))}}})
+				a.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Evaluated{Evaluated: &parleyv1.Evaluated{Job: b.Evaluate.GetJob(), Unit: u, Summary: metric.NewSummary(100).Encode()}}})
 			}
 		case *parleyv1.CoordinatorMessage_Save:
 			h := &parleyv1.Heartbeat{}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"parley/internal/net/rpc"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -309,7 +310,7 @@ func TestMalformed(t *testing.T) {
 			"manifest":     {Body: &parleyv1.AgentMessage_Scanned{Scanned: &parleyv1.Scanned{Job: id, Train: []byte("{")}}},
 			"test":         {Body: &parleyv1.AgentMessage_Scanned{Scanned: &parleyv1.Scanned{Job: id, Train: rpc.Pack(json.RawMessage("{}")), Test: []byte("]")}}},
 			"summary": {Body: &parleyv1.AgentMessage_Evaluated{Evaluated: &parleyv1.Evaluated{Job: id,
-				Unit: &parleyv1.Unit{Set: "train"}, Summary: &parleyv1.Summary{Images: []uint32{1}}}}},
+				Unit: &parleyv1.Unit{Set: "train"}, Summary: []byte{1}}}},
 		} {
 			a := w.connect("a", "trainer")
 			a.send(m)
@@ -337,7 +338,7 @@ func TestUnknownJob(t *testing.T) {
 			{Body: &parleyv1.AgentMessage_Created{Created: &parleyv1.Created{Job: "x"}}},
 			{Body: &parleyv1.AgentMessage_Fenced{Fenced: &parleyv1.Fenced{Job: "x"}}},
 			{Body: &parleyv1.AgentMessage_WorkerEnd{WorkerEnd: &parleyv1.WorkerEnd{Job: "x"}}},
-			{Body: &parleyv1.AgentMessage_Evaluated{Evaluated: &parleyv1.Evaluated{Job: "x"}}},
+			parleyv1.ToCoordinator(&parleyv1.Evaluated{Job: "x", Summary: new(metric.Summary).Encode()}),
 			{Body: &parleyv1.AgentMessage_Saved{Saved: &parleyv1.Saved{Job: "x"}}},
 			{Body: &parleyv1.AgentMessage_Refused{Refused: &parleyv1.Refused{Job: "x"}}},
 			{Body: &parleyv1.AgentMessage_Heartbeat{Heartbeat: &parleyv1.Heartbeat{

@@ -138,7 +138,7 @@ func (s *Server) Status(_ context.Context, r *parleyv1.StatusRequest) (*parleyv1
 			status := s.driver.statusLocked(rec, now, false)
 			if !rec.over || i >= len(s.jobs.all)-latestMeasured {
 				s.driver.guardLocked(rec, func() {
-					status.Timing = encodeTiming(coordinator.Timing{Utilization: rec.machine.Timing().Utilization})
+					status.Timing = mustMarshal(coordinator.Timing{Utilization: rec.machine.Timing().Utilization})
 				})
 			}
 			reply.Jobs = append(reply.Jobs, status)
@@ -254,7 +254,7 @@ func (r *jobRecord) describe(config *Config, now time.Time, detailed bool) *parl
 		m.Events = r.recent
 		m.Spec = r.job.Public().Canonical()
 		m.File = r.job.Origin.Text
-		m.Timing = encodeTiming(r.machine.Timing())
+		m.Timing = mustMarshal(r.machine.Timing())
 		m.Report = r.outcome.GetReport()
 	}
 	// The job file was lost with a stored state that could not be loaded, so r.job is only a placeholder.

@@ -3,6 +3,7 @@ package coordserver
 import (
 	"encoding/json"
 	"math"
+	"reflect"
 	"testing"
 	"time"
 
@@ -40,9 +41,8 @@ func TestStatusArrives(t *testing.T) {
 	}.Check(t, status, m)
 	r.machine = coordinator.Ended("a", j, coordinator.DefaultLimits, state) // this one has not lost its activity
 	fieldtest.Copy{}.Check(t, status.Activity, s.driver.statusLocked(r, time.Time{}, true).GetActivity())
-	asJSON := map[string]string{"Utilization": "it travels as JSON, see below"}
-	fieldtest.Copy{Left: asJSON, Other: asJSON}.Check(t, timing, m.GetTiming())
-	if got, want := string(m.GetTiming().GetUtilization()), string(mustMarshal(timing.Utilization)); got != want {
-		t.Errorf("utilization %s, want %s", got, want)
+	var sent coordinator.Timing
+	if err := json.Unmarshal(m.GetTiming(), &sent); err != nil || !reflect.DeepEqual(&sent, timing) {
+		t.Errorf("timing %s (%v), want %+v", m.GetTiming(), err, timing)
 	}
 }

@@ -78,7 +78,7 @@ func newGraphs(tables []usermodel.Table) *graphs {
 
 // outputs returns the outputs of a request, which the caller must not change afterwards. absent is modelBatch.absent.
 func (g *graphs) outputs(ctx context.Context, r *modelprocess.Request, absent []bool) ([]modelprocess.Output, error) {
-	s, program, isChecked := g.plan(r, shapeKey{r.Method, r.Rows, string(buffer.Map(absent, byteOf))})
+	s, program, isChecked := g.plan(r, shapeKey{r.Method, r.Rows, string(buffer.View[byte](absent))})
 	if program == nil {
 		return g.module(ctx, r)
 	}
@@ -95,13 +95,6 @@ func (g *graphs) outputs(ctx context.Context, r *modelprocess.Request, absent []
 		g.noteCheck(s, r.Method, isAlike, between.Sub(began), g.now().Sub(between))
 	}
 	return want, err
-}
-
-func byteOf(holds bool) byte {
-	if holds {
-		return 1
-	}
-	return 0
 }
 
 func areAlikeOutputs(a, b modelprocess.Output) bool {

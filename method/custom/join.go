@@ -35,7 +35,7 @@ const (
 type joiner struct {
 	module *usermodel.Module
 	most   int // the batches that are computed at a time
-	// compute returns the outputs of one batch, as Saved.Outputs does.
+	// compute returns the outputs of one batch, as Saved.Call does.
 	compute func(context.Context, *batch.CSR) ([][]float32, error)
 	// dependent is called once if the rows turn out to depend on each other.
 	dependent func()
@@ -65,7 +65,7 @@ type joinedAnswer struct {
 	check   *trust      // is not nil if the request must check the outputs
 }
 
-// outputs is Saved.Outputs for the good rows of a request.
+// outputs is Saved.Call for the good rows of a request.
 func (j *joiner) outputs(ctx context.Context, rows *batch.CSR) ([][]float32, error) {
 	j.mu.Lock()
 	if j.mu.isStopped || rows.Rows() > joinedRows/2 {

@@ -137,7 +137,8 @@ func rowOfOnes(e *usermodel.Encoding) (words []float32) {
 	return words
 }
 
-// Call is Outputs for a result of Method, or for forward if m is nil.
+// Call returns the values of each output of a method for some rows, row by row. Those of bad rows are 0. m is a result
+// of Method, or nil for forward.
 func (s *Saved) Call(ctx context.Context, m *usermodel.Method, rows *batch.CSR) ([][]float32, error) {
 	return callRows(s.methodBatch(ctx), cmp.Or(m, s.forward), rows, s.job.Run.Batch)
 }

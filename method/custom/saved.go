@@ -159,11 +159,6 @@ func (s *Saved) Close() {
 	s.file.Close() // it was only read
 }
 
-// Outputs returns the values of each of Module.Outputs for some rows, row by row. Those of bad rows are 0.
-func (s *Saved) Outputs(ctx context.Context, rows *batch.CSR) ([][]float32, error) {
-	return s.Call(ctx, nil, rows)
-}
-
 // scatterOutput copies an output of a batch of so many rows to the given rows of dst.
 func scatterOutput(dst []float32, rows []int, want *usermodel.Output, got []modelprocess.Output, batchRows int) error {
 	at := slices.IndexFunc(got, func(o modelprocess.Output) bool { return o.Name == want.Name })

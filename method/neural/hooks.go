@@ -4,11 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"parley/internal/job"
+	"parley/internal/job/kind"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
 )
 
 // Hooks are the kind.Hooks of mlp and wide_deep, except for the one that package mlp adds.
@@ -97,4 +100,89 @@ func (h Hooks) FromLinear(j *job.Job, l plan.Layers, linear []float32) []float32
 		}
 	}
 	return keys
+}
+
+// Shape sets the loss and the layer sizes that a job leaves to its data.
+func (Hooks) Shape(given *job.Job, train *plan.Manifest) (*job.Job, []choice.Decision) {
+	var all []choice.Decision
+	if len(train.Statistics.Withheld(&given.Model)) > 0 {
+		all = append(all, choice.Decide("trend", "unused", "the trend of a datetime feature hardly correlates with the label, and hidden layers would overfit one-off events with it; make the column a numeric feature to use it anyway"))
+	}
+	sized := given.Model.Layers != nil
+	if given.AutoLoss == "" && sized {
+		return given, all
+	}
+	j := *given
+	if j.AutoLoss != "" {
+		all = append(all, choice.Loss(&j, train, j.Model.Dim == 0 && sized || j.Model.FM))
+	}
+	if !sized {
+		all = append(all, networkLayers(&j.Model, train))
+	}
+	return &j, all
+}
+
+// networkLayers sets the layers of an mlp. The default hidden layer is narrower where columns are many,
+// since each of its units has a weight for every column.
+func networkLayers(m *job.Model, train *plan.Manifest) choice.Decision {
+	const widest, narrowest, firstWeights = 64, 16, 1 << 18
+	outputs := plan.Outputs(m, train)
+	hidden, source := m.Hidden, "model.hidden"
+	if hidden == nil {
+		units := widest
+		for units/2 >= max(narrowest, outputs) && train.Columns*int64(units) > firstWeights {
+			units /= 2
+		}
+		hidden, source = []int{units}, "one hidden layer (set model.hidden for others)"
+	}
+	m.Layers, m.Hidden = slices.Concat([]int{int(train.Columns)}, hidden, []int{outputs}), nil
+	return choice.Decide("model.layers", m.Layers, fmt.Sprintf("the columns of the data, %s, and the outputs of the loss", source))
+}
+
+const (
+	// An epoch keeps at least leastRounds rounds, below which it would learn less than with small batches.
+	leastRounds = 240
+	// A batch grows to at most mostGrowth times the kind's default. Computing then takes longer than sending.
+	mostGrowth = 16
+)
+
+// Defaults chooses the rounds of a network that has no search. A search calls saveTraffic itself.
+func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
+	if j.Search != nil || p.TrainRows <= kind.FewNetworkRows {
+		return j, nil
+	}
+	return j, append(GrowBatch(j, p), saveTraffic(j, p)...)
+}
+
+// GrowBatch gives a network on large data larger batches, if the plan's job leaves its rounds open. Every round sends the
+// dense layers, so with the usual small batches a cluster would spend most of its time on sending them.
+func GrowBatch(j *job.Job, p *plan.Plan) []choice.Decision {
+	rows := p.TrainRows
+	batch := min(mostGrowth*j.Run.Batch, int(rows/int64(leastRounds*j.Run.Workers)))
+	if !p.Job.AutoRounds || rows <= kind.FewNetworkRows || batch <= j.Run.Batch {
+		return nil
+	}
+	// With k times the batch, Adam follows the same path at √k times the rate (Malladi et al., NeurIPS 2022). The cooldown
+	// removes the noise of the larger last steps. The rate is rounded, so that a job with the printed value is the same.
+	j.Optimizer.Rate = math.Round(1e4*j.Optimizer.Rate*math.Sqrt(float64(batch)/float64(j.Run.Batch))) / 1e4
+	j.Run.Batch, j.Optimizer.Schedule = batch, "cooldown"
+	return []choice.Decision{
+		choice.Decide("run.batch", batch, fmt.Sprintf("rounds of %d rows suit %d training rows", batch*j.Run.Workers, rows)),
+		choice.Decide("optimizer.rate", j.Optimizer.Rate, "it grows with the square root of the batch size"),
+		choice.Decide("optimizer.schedule", "cooldown", "a learning rate that decays to 0 removes the noise of the last batches"),
+	}
+}
+
+// saveTraffic lowers the traffic that grows with the rows whatever the batch size: that of the rows and of the embeddings.
+func saveTraffic(j *job.Job, p *plan.Plan) []choice.Decision {
+	// If a round only averages the gradients of all workers, it does not matter which of them has which rows, even if these
+	// are sorted. With consecutive rows, a trainer keeps those that it has decoded.
+	averages := j.Run.Consistency == "bsp" && j.Optimizer.ClipNorm == 0 && j.Model.MinCount <= 1
+	j.Run.Consecutive = averages && p.HasEvenRuns(j.Run.Workers)
+	// The servers keep float32, and the rounding to bf16 is far below the noise of class labels. A regression may have less noise.
+	if !p.Job.AutoRounds || j.Model.Dim == 0 || !j.Model.RowLoss().Labels.AreClasses() {
+		return nil
+	}
+	j.Run.Wire = "bf16"
+	return []choice.Decision{choice.Decide("run.wire", j.Run.Wire, "it halves the traffic of the embeddings")}
 }

@@ -324,7 +324,7 @@ func (w *jobRunner) disown(reason string) {
 func (w *jobRunner) reportUnit(o trainer.Outcome) {
 	m := &parleyv1.Evaluated{Unit: parleyv1.UnitOf(*o.Unit), Fault: parleyv1.FaultOf(o.Err)}
 	if o.Err == nil {
-		m.Summary = rpc.Summary(o.Summary)
+		m.Summary = o.Summary.Encode()
 	}
 	w.send(m)
 }

@@ -10,8 +10,8 @@
 //
 // # Files
 //
-// optim.go has Rule, New and the factors of single keys' penalties, settings.go the hyperparameters, and schedule.go the
-// learning rate schedules. The rules are in these files:
+// optim.go has Rule, New and the factors of single keys' penalties, settings.go the hyperparameters, and schedule.go
+// the learning rate schedules. The rules are in these files:
 //
 //   - sgd.go and adagrad.go have the local and the gradient form of these two. adaptive.go has the local AdaGrad that
 //     normalizes features, with which linear models train.

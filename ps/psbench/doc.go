@@ -13,5 +13,5 @@
 //   - psbench.go has Run, the list of phases, the results, and the messages to the processes.
 //   - server.go has Serve, and replicas.go its replication.
 //   - client.go has Drive and the requests of each phase, and keylists.go the keys that these list.
-//   - baseline.go has both ends of the raw transfer, and network.go chooses between TCP and TLS.
+//   - baseline.go has both ends of the raw transfer. The function network chooses between TCP and TLS.
 package psbench

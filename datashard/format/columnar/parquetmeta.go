@@ -87,7 +87,7 @@ func decodeThrift(b []byte, into any) error {
 // schemaNode is a node of a Parquet schema: a group or a leaf column.
 type schemaNode struct {
 	*format.SchemaElement
-	at, leaf       int  // its index among the schema's elements, and that of its first leaf among the leaves
+	leaf           int  // the index of its first leaf among the leaves
 	repeat, define byte // the maximum repetition and definition levels
 	children       []*schemaNode
 }
@@ -104,7 +104,7 @@ func tree(elements []format.SchemaElement) (*schemaNode, error) {
 		if at >= len(elements) || depth > 64 {
 			return nil, corruptf("the schema's column count is inconsistent")
 		}
-		n := &schemaNode{SchemaElement: &elements[at], at: at, leaf: leaf}
+		n := &schemaNode{SchemaElement: &elements[at], leaf: leaf}
 		if at++; above != nil {
 			n.repeat, n.define = above.repeat, above.define
 			if n.repeated() {

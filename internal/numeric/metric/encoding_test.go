@@ -6,7 +6,9 @@ import (
 	"reflect"
 	"testing"
 
+	"parley/internal/numeric/conformal"
 	"parley/internal/numeric/stats"
+	"parley/internal/param"
 )
 
 func TestStoredFormHasOneFieldForLabelSumAndCovered(t *testing.T) {
@@ -65,5 +67,34 @@ func TestCodeKeepsWhatJSONKeeps(t *testing.T) {
 	s.Calibration[1].Sum = math.Inf(1)
 	if s.Code(stats.NewEncoder(nil)) {
 		t.Error("an infinite sum counts as finite")
+	}
+}
+
+func TestSummaryIsSentWhole(t *testing.T) {
+	var sent Summary
+	fillDistinct(reflect.ValueOf(&sent).Elem(), new(int))
+	sent.Kind = Batches
+	sent.Bits = 32
+	sent.Counted = 0
+	sent.ClassExcess = []float64{1, math.Inf(-1)}
+	sent.Residuals = []conformal.Row{{Prediction: 0.1, Label: -2, Count: 3}}
+	sent.Ranking = &Ranking{Users: 4, SquaredGains: 0.1}
+	sent.Reported = Reported{"penalty": {Sum: 0.3, Weight: 2}}
+	sent.Target("click").AddClassified([]float64{-1, 0.5, 3}, []float64{0.1, 0.2, 0.3}, []bool{false, false, true}, nil)
+	sent.Target("spend").AddCounts([]float64{0, 1}, []float64{1, 2.5}, []float32{0, 2}, nil, []float32{0.5, 3})
+
+	data := sent.Encode()
+	got, err := Decode(data)
+	if err != nil || !reflect.DeepEqual(got, &sent) {
+		t.Errorf("decoded %+v (%v), want %+v", got, err, sent)
+	}
+	for n := range data {
+		if _, err := Decode(data[:n]); param.KindOf(err) != param.Invalid {
+			t.Fatalf("%d of %d bytes: %v", n, len(data), err)
+		}
+	}
+	sent.Scores.Positives = sent.Scores.Positives[1:]
+	if _, err := Decode(sent.Encode()); param.KindOf(err) != param.Invalid {
+		t.Errorf("scores without counts: %v", err)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"sort"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 )
 
 // RowOffsets records where the rows of a text begin. A text is a sequence of complete lines.
@@ -181,4 +182,90 @@ func (b *Batch) MarkHeaders(names []string) {
 			b.Bad.Mark(row, "header", "the line repeats the header: remove it")
 		}
 	}
+}
+
+// Begin resets b to an empty batch with the given number of Text columns, and keeps its memory. A parser then calls
+// Reserve, fills the cells, increments Rows, and calls End.
+func (b *Batch) Begin(columns int) {
+	b.Rows, b.Bad = 0, b.Bad[:0]
+	b.Columns = buffer.Resize(b.Columns, columns)
+	for i := range b.Columns {
+		c := &b.Columns[i]
+		c.Kind, c.Text, c.Codes = Text, nil, nil
+		c.Start, c.End, c.Missing = c.Start[:0], c.End[:0], c.Missing[:0]
+	}
+}
+
+// Reserve extends Start, End and Missing of all columns to at least the given number of rows. Existing rows are kept,
+// and the new elements are undefined.
+func (b *Batch) Reserve(rows int) {
+	for i := range b.Columns {
+		c := &b.Columns[i]
+		c.Start, c.End, c.Missing = reserve(c.Start, rows), reserve(c.End, rows), reserve(c.Missing, rows)
+	}
+}
+
+func reserve[T any](s []T, n int) []T { return slices.Grow(s, max(n-len(s), 0))[:max(n, len(s))] }
+
+// End completes a batch: it truncates the columns to b.Rows, and sets text as the buffer that their cells refer to.
+func (b *Batch) End(text []byte) {
+	for i := range b.Columns {
+		c := &b.Columns[i]
+		c.Text, c.Start, c.End, c.Missing = text, c.Start[:b.Rows], c.End[:b.Rows], c.Missing[:b.Rows]
+	}
+}
+
+// Reject makes the row after the last one a bad row, without values, and counts
+// it.
+func (b *Batch) Reject(code, reason string) {
+	for i := range b.Columns {
+		c := &b.Columns[i]
+		c.Start[b.Rows], c.End[b.Rows], c.Missing[b.Rows] = 0, 0, true
+	}
+	b.Bad.Mark(b.Rows, code, reason)
+	b.Rows++
+}
+
+// Select sets b to some rows of src, whose numbers must ascend. b reuses its memory, and shares texts and dictionaries
+// with src, so it is valid only as long as src is.
+func (b *Batch) Select(src *Batch, rows []int) {
+	b.Rows, b.Bad = len(rows), b.Bad[:0]
+	if len(b.Columns) != len(src.Columns) {
+		b.Columns = make([]Column, len(src.Columns))
+	}
+	for i := range src.Columns {
+		b.Columns[i].Select(&src.Columns[i], rows)
+	}
+	for i := 0; i < len(rows) && len(src.Bad) > 0; i++ {
+		if at := src.Bad.find(rows[i]); at < len(src.Bad) && src.Bad[at].Row == rows[i] {
+			b.Bad = append(b.Bad, BadRow{i, src.Bad[at].Code, src.Bad[at].Reason})
+		}
+	}
+}
+
+// Select sets c to the cells of some rows of src, whose numbers must ascend. c may be src itself.
+func (c *Column) Select(src *Column, rows []int) {
+	c.Kind, c.Zone, c.Text, c.Values = src.Kind, src.Zone, src.Text, src.Values
+	c.Declared = src.Declared
+	isCoded := src.Codes != nil
+	c.Codes = pick(c.Codes, src.Codes, rows)
+	switch {
+	case isCoded:
+		return
+	case src.Kind == Number:
+		c.Numbers = pick(c.Numbers, src.Numbers, rows)
+	case src.Kind == Time:
+		c.Times = pick(c.Times, src.Times, rows)
+	default:
+		c.Start, c.End = pick(c.Start, src.Start, rows), pick(c.End, src.End, rows)
+	}
+	c.Missing, c.Plain = pick(c.Missing, src.Missing, rows), pick(c.Plain, src.Plain, rows)
+}
+
+// pick returns the values of some rows in the memory of dst, or nil if there are no values.
+func pick[T any, Row int | uint16](dst, values []T, rows []Row) []T {
+	if len(values) == 0 {
+		return nil
+	}
+	return buffer.Gather(dst, values, rows)
 }

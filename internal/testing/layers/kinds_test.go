@@ -48,7 +48,7 @@ var families = []family{
 	{names: []string{"lsi", "lda", "nmf", "lanczos", "online_em", "hals"},
 		marks: []string{"Topics != 0", "Components != 0", "HasTopics()"},
 		places: []string{"method/topic", "method/lsi", "method/lda", "method/nmf",
-			"internal/report/topics", "internal/report/explain/topics.go", "internal/job/lsi.go", "internal/job/lda.go", "internal/job/topics.go"}},
+			"internal/report/topics", "internal/report/explain/topics.go", "internal/job/lsi.go", "internal/job/topics.go"}},
 }
 
 // kindExceptions are the other places that may check for a kind, and why. One that is not needed is a fault.

@@ -29,7 +29,7 @@ func allocate[T any](a *arena, n int) []T {
 	// Pushes must be on the heap, both here and on the servers, so this leaves room for twice those of a worker.
 	p := a.config.Plan
 	round := 2 * 4 * int64(p.Width) * min(p.Train.Columns, p.TrainRows/int64(p.Job.Run.Workers))
-	memory, onDisk, err := trainer.CacheMemoryLeaving(a.config, a, n*int(unsafe.Sizeof(zero)), round, "the events and vectors")
+	memory, onDisk, err := trainer.CacheMemory(a.config, a, n*int(unsafe.Sizeof(zero)), round, "the events and vectors")
 	a.onDisk, a.err = a.onDisk || onDisk, cmp.Or(a.err, err)
 	ps.AdviseHugePages(buffer.View[float32](memory))
 	return buffer.View[T](memory)

@@ -323,11 +323,11 @@ func (l *loader) newBlock(set plan.Set, rows int, tallies bool) (k *block, err e
 }
 
 // allocate gives a block the vectors that carve takes from an arena, and returns their size. headroom is as for
-// trainer.CacheMemoryLeaving.
+// trainer.CacheMemory.
 func (l *loader) allocate(k *block, rows int, headroom int64, carve func(*arena)) (bytes int, err error) {
 	dry := arena{rows: rows}
 	carve(&dry)
-	memory, onDisk, err := trainer.CacheMemoryLeaving(l.host.Config(), k, dry.used, headroom, "the binned rows")
+	memory, onDisk, err := trainer.CacheMemory(l.host.Config(), k, dry.used, headroom, "the binned rows")
 	if err != nil {
 		return 0, err
 	}

@@ -27,7 +27,7 @@ type documents struct {
 
 // allocate returns n zeros that are valid while d is reachable.
 func allocate[T uint32 | float32 | float64](c *trainer.Config, d *documents, n, size int) ([]T, error) {
-	memory, _, err := trainer.CacheMemory(c, d, n*size, "the terms and topic weights of the documents")
+	memory, _, err := trainer.CacheMemory(c, d, n*size, 0, "the terms and topic weights of the documents")
 	return buffer.View[T](memory), err
 }
 

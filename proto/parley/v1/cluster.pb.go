@@ -1433,7 +1433,7 @@ type JobStatus struct {
 	Pushed         int64                  `protobuf:"varint,19,opt,name=pushed,proto3" json:"pushed,omitempty"`  // bytes of values so far
 	Pulled         int64                  `protobuf:"varint,20,opt,name=pulled,proto3" json:"pulled,omitempty"`
 	Place          uint32                 `protobuf:"varint,21,opt,name=place,proto3" json:"place,omitempty"`                                         // in the queue, from 1; 0: not there
-	Timing         *Timing                `protobuf:"bytes,22,opt,name=timing,proto3" json:"timing,omitempty"`                                        // where one job is asked for
+	Timing         []byte                 `protobuf:"bytes,22,opt,name=timing,proto3" json:"timing,omitempty"`                                        // JSON of coordinator.Timing; in a list of jobs only its utilization
 	Unsaved        float64                `protobuf:"fixed64,23,opt,name=unsaved,proto3" json:"unsaved,omitempty"`                                    // seconds of training since what the last checkpoint holds
 	Interval       float64                `protobuf:"fixed64,24,opt,name=interval,proto3" json:"interval,omitempty"`                                  // of its checkpoints, seconds; 0: it is to have none
 	Quarantined    int64                  `protobuf:"varint,25,opt,name=quarantined,proto3" json:"quarantined,omitempty"`                             // rows that were set aside
@@ -1649,7 +1649,7 @@ func (x *JobStatus) GetPlace() uint32 {
 	return 0
 }
 
-func (x *JobStatus) GetTiming() *Timing {
+func (x *JobStatus) GetTiming() []byte {
 	if x != nil {
 		return x.Timing
 	}
@@ -2003,127 +2003,6 @@ func (x *JobScore) GetValue() float64 {
 	return 0
 }
 
-// Timing is where the time of a job's workers goes.
-type Timing struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	PerEpoch      uint64                 `protobuf:"varint,1,opt,name=per_epoch,json=perEpoch,proto3" json:"per_epoch,omitempty"` // rounds
-	Workers       []*WorkerTiming        `protobuf:"bytes,2,rep,name=workers,proto3" json:"workers,omitempty"`
-	Utilization   []byte                 `protobuf:"bytes,3,opt,name=utilization,proto3" json:"utilization,omitempty"` // JSON of artifact.Utilization; empty if nothing was measured
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Timing) Reset() {
-	*x = Timing{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[22]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Timing) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Timing) ProtoMessage() {}
-
-func (x *Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[22]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Timing.ProtoReflect.Descriptor instead.
-func (*Timing) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{22}
-}
-
-func (x *Timing) GetPerEpoch() uint64 {
-	if x != nil {
-		return x.PerEpoch
-	}
-	return 0
-}
-
-func (x *Timing) GetWorkers() []*WorkerTiming {
-	if x != nil {
-		return x.Workers
-	}
-	return nil
-}
-
-func (x *Timing) GetUtilization() []byte {
-	if x != nil {
-		return x.Utilization
-	}
-	return nil
-}
-
-type WorkerTiming struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Worker        uint32                 `protobuf:"varint,1,opt,name=worker,proto3" json:"worker,omitempty"`
-	Node          string                 `protobuf:"bytes,2,opt,name=node,proto3" json:"node,omitempty"` // where it is, or was last
-	Spent         *Spent                 `protobuf:"bytes,3,opt,name=spent,proto3" json:"spent,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *WorkerTiming) Reset() {
-	*x = WorkerTiming{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[23]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *WorkerTiming) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*WorkerTiming) ProtoMessage() {}
-
-func (x *WorkerTiming) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[23]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use WorkerTiming.ProtoReflect.Descriptor instead.
-func (*WorkerTiming) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{23}
-}
-
-func (x *WorkerTiming) GetWorker() uint32 {
-	if x != nil {
-		return x.Worker
-	}
-	return 0
-}
-
-func (x *WorkerTiming) GetNode() string {
-	if x != nil {
-		return x.Node
-	}
-	return ""
-}
-
-func (x *WorkerTiming) GetSpent() *Spent {
-	if x != nil {
-		return x.Spent
-	}
-	return nil
-}
-
 type StopRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
@@ -2134,7 +2013,7 @@ type StopRequest struct {
 
 func (x *StopRequest) Reset() {
 	*x = StopRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[24]
+	mi := &file_parley_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2146,7 +2025,7 @@ func (x *StopRequest) String() string {
 func (*StopRequest) ProtoMessage() {}
 
 func (x *StopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[24]
+	mi := &file_parley_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2159,7 +2038,7 @@ func (x *StopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopRequest.ProtoReflect.Descriptor instead.
 func (*StopRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *StopRequest) GetJob() string {
@@ -2185,7 +2064,7 @@ type StopReply struct {
 
 func (x *StopReply) Reset() {
 	*x = StopReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[25]
+	mi := &file_parley_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2197,7 +2076,7 @@ func (x *StopReply) String() string {
 func (*StopReply) ProtoMessage() {}
 
 func (x *StopReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[25]
+	mi := &file_parley_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2210,7 +2089,7 @@ func (x *StopReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopReply.ProtoReflect.Descriptor instead.
 func (*StopReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *StopReply) GetTimeout() float64 {
@@ -2231,7 +2110,7 @@ type ScaleRequest struct {
 
 func (x *ScaleRequest) Reset() {
 	*x = ScaleRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[26]
+	mi := &file_parley_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2243,7 +2122,7 @@ func (x *ScaleRequest) String() string {
 func (*ScaleRequest) ProtoMessage() {}
 
 func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[26]
+	mi := &file_parley_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2256,7 +2135,7 @@ func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScaleRequest.ProtoReflect.Descriptor instead.
 func (*ScaleRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ScaleRequest) GetJob() string {
@@ -2288,7 +2167,7 @@ type ScaleReply struct {
 
 func (x *ScaleReply) Reset() {
 	*x = ScaleReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[27]
+	mi := &file_parley_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2300,7 +2179,7 @@ func (x *ScaleReply) String() string {
 func (*ScaleReply) ProtoMessage() {}
 
 func (x *ScaleReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[27]
+	mi := &file_parley_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2313,7 +2192,7 @@ func (x *ScaleReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScaleReply.ProtoReflect.Descriptor instead.
 func (*ScaleReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 type RemoveRequest struct {
@@ -2326,7 +2205,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[28]
+	mi := &file_parley_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2338,7 +2217,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[28]
+	mi := &file_parley_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2351,7 +2230,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RemoveRequest) GetJob() string {
@@ -2376,7 +2255,7 @@ type RemoveReply struct {
 
 func (x *RemoveReply) Reset() {
 	*x = RemoveReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[29]
+	mi := &file_parley_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2388,7 +2267,7 @@ func (x *RemoveReply) String() string {
 func (*RemoveReply) ProtoMessage() {}
 
 func (x *RemoveReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[29]
+	mi := &file_parley_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2401,7 +2280,7 @@ func (x *RemoveReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveReply.ProtoReflect.Descriptor instead.
 func (*RemoveReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 type FetchRequest struct {
@@ -2423,7 +2302,7 @@ type FetchRequest struct {
 
 func (x *FetchRequest) Reset() {
 	*x = FetchRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[30]
+	mi := &file_parley_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2435,7 +2314,7 @@ func (x *FetchRequest) String() string {
 func (*FetchRequest) ProtoMessage() {}
 
 func (x *FetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[30]
+	mi := &file_parley_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2448,7 +2327,7 @@ func (x *FetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchRequest.ProtoReflect.Descriptor instead.
 func (*FetchRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *FetchRequest) GetJob() string {
@@ -2500,7 +2379,7 @@ type FetchReply struct {
 
 func (x *FetchReply) Reset() {
 	*x = FetchReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[31]
+	mi := &file_parley_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2512,7 +2391,7 @@ func (x *FetchReply) String() string {
 func (*FetchReply) ProtoMessage() {}
 
 func (x *FetchReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[31]
+	mi := &file_parley_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2525,7 +2404,7 @@ func (x *FetchReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchReply.ProtoReflect.Descriptor instead.
 func (*FetchReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *FetchReply) GetName() string {
@@ -2565,7 +2444,7 @@ type StepRequest struct {
 
 func (x *StepRequest) Reset() {
 	*x = StepRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[32]
+	mi := &file_parley_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2577,7 +2456,7 @@ func (x *StepRequest) String() string {
 func (*StepRequest) ProtoMessage() {}
 
 func (x *StepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[32]
+	mi := &file_parley_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2590,7 +2469,7 @@ func (x *StepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepRequest.ProtoReflect.Descriptor instead.
 func (*StepRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *StepRequest) GetMessages() [][]byte {
@@ -2608,7 +2487,7 @@ type StepReply struct {
 
 func (x *StepReply) Reset() {
 	*x = StepReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[33]
+	mi := &file_parley_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2620,7 +2499,7 @@ func (x *StepReply) String() string {
 func (*StepReply) ProtoMessage() {}
 
 func (x *StepReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[33]
+	mi := &file_parley_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2633,7 +2512,7 @@ func (x *StepReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepReply.ProtoReflect.Descriptor instead.
 func (*StepReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 type CopyRequest struct {
@@ -2645,7 +2524,7 @@ type CopyRequest struct {
 
 func (x *CopyRequest) Reset() {
 	*x = CopyRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[34]
+	mi := &file_parley_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2657,7 +2536,7 @@ func (x *CopyRequest) String() string {
 func (*CopyRequest) ProtoMessage() {}
 
 func (x *CopyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[34]
+	mi := &file_parley_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2670,7 +2549,7 @@ func (x *CopyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyRequest.ProtoReflect.Descriptor instead.
 func (*CopyRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{34}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *CopyRequest) GetApplied() uint64 {
@@ -2691,7 +2570,7 @@ type KeepRequest struct {
 
 func (x *KeepRequest) Reset() {
 	*x = KeepRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[35]
+	mi := &file_parley_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2703,7 +2582,7 @@ func (x *KeepRequest) String() string {
 func (*KeepRequest) ProtoMessage() {}
 
 func (x *KeepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[35]
+	mi := &file_parley_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2716,7 +2595,7 @@ func (x *KeepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepRequest.ProtoReflect.Descriptor instead.
 func (*KeepRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{35}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *KeepRequest) GetJob() string {
@@ -2748,7 +2627,7 @@ type KeepReply struct {
 
 func (x *KeepReply) Reset() {
 	*x = KeepReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[36]
+	mi := &file_parley_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2760,7 +2639,7 @@ func (x *KeepReply) String() string {
 func (*KeepReply) ProtoMessage() {}
 
 func (x *KeepReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[36]
+	mi := &file_parley_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2773,7 +2652,7 @@ func (x *KeepReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepReply.ProtoReflect.Descriptor instead.
 func (*KeepReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{36}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 type CoordinatorsRequest struct {
@@ -2784,7 +2663,7 @@ type CoordinatorsRequest struct {
 
 func (x *CoordinatorsRequest) Reset() {
 	*x = CoordinatorsRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[37]
+	mi := &file_parley_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2796,7 +2675,7 @@ func (x *CoordinatorsRequest) String() string {
 func (*CoordinatorsRequest) ProtoMessage() {}
 
 func (x *CoordinatorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[37]
+	mi := &file_parley_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2809,7 +2688,7 @@ func (x *CoordinatorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorsRequest.ProtoReflect.Descriptor instead.
 func (*CoordinatorsRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{37}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 type CoordinatorsReply struct {
@@ -2821,7 +2700,7 @@ type CoordinatorsReply struct {
 
 func (x *CoordinatorsReply) Reset() {
 	*x = CoordinatorsReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[38]
+	mi := &file_parley_v1_cluster_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2833,7 +2712,7 @@ func (x *CoordinatorsReply) String() string {
 func (*CoordinatorsReply) ProtoMessage() {}
 
 func (x *CoordinatorsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[38]
+	mi := &file_parley_v1_cluster_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2846,7 +2725,7 @@ func (x *CoordinatorsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorsReply.ProtoReflect.Descriptor instead.
 func (*CoordinatorsReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{38}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *CoordinatorsReply) GetMembers() []*CoordinatorStatus {
@@ -2868,7 +2747,7 @@ type CoordinatorStatus struct {
 
 func (x *CoordinatorStatus) Reset() {
 	*x = CoordinatorStatus{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[39]
+	mi := &file_parley_v1_cluster_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2880,7 +2759,7 @@ func (x *CoordinatorStatus) String() string {
 func (*CoordinatorStatus) ProtoMessage() {}
 
 func (x *CoordinatorStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[39]
+	mi := &file_parley_v1_cluster_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2893,7 +2772,7 @@ func (x *CoordinatorStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorStatus.ProtoReflect.Descriptor instead.
 func (*CoordinatorStatus) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{39}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *CoordinatorStatus) GetId() string {
@@ -2934,7 +2813,7 @@ type DismissRequest struct {
 
 func (x *DismissRequest) Reset() {
 	*x = DismissRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[40]
+	mi := &file_parley_v1_cluster_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2946,7 +2825,7 @@ func (x *DismissRequest) String() string {
 func (*DismissRequest) ProtoMessage() {}
 
 func (x *DismissRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[40]
+	mi := &file_parley_v1_cluster_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2959,7 +2838,7 @@ func (x *DismissRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissRequest.ProtoReflect.Descriptor instead.
 func (*DismissRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{40}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *DismissRequest) GetId() string {
@@ -2984,7 +2863,7 @@ type DismissReply struct {
 
 func (x *DismissReply) Reset() {
 	*x = DismissReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[41]
+	mi := &file_parley_v1_cluster_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2996,7 +2875,7 @@ func (x *DismissReply) String() string {
 func (*DismissReply) ProtoMessage() {}
 
 func (x *DismissReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[41]
+	mi := &file_parley_v1_cluster_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3009,7 +2888,7 @@ func (x *DismissReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReply.ProtoReflect.Descriptor instead.
 func (*DismissReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{41}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{39}
 }
 
 type AttendRequest struct {
@@ -3023,7 +2902,7 @@ type AttendRequest struct {
 
 func (x *AttendRequest) Reset() {
 	*x = AttendRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[42]
+	mi := &file_parley_v1_cluster_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3035,7 +2914,7 @@ func (x *AttendRequest) String() string {
 func (*AttendRequest) ProtoMessage() {}
 
 func (x *AttendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[42]
+	mi := &file_parley_v1_cluster_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3048,7 +2927,7 @@ func (x *AttendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttendRequest.ProtoReflect.Descriptor instead.
 func (*AttendRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{42}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *AttendRequest) GetRank() uint32 {
@@ -3082,7 +2961,7 @@ type AttendReply struct {
 
 func (x *AttendReply) Reset() {
 	*x = AttendReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[43]
+	mi := &file_parley_v1_cluster_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3094,7 +2973,7 @@ func (x *AttendReply) String() string {
 func (*AttendReply) ProtoMessage() {}
 
 func (x *AttendReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[43]
+	mi := &file_parley_v1_cluster_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3107,7 +2986,7 @@ func (x *AttendReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttendReply.ProtoReflect.Descriptor instead.
 func (*AttendReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{43}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *AttendReply) GetExitCode() uint32 {
@@ -3250,7 +3129,7 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"BrokenLink\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\tR\x04from\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x14\n" +
-	"\x05error\x18\x03 \x01(\tR\x05error\"\xa5\v\n" +
+	"\x05error\x18\x03 \x01(\tR\x05error\"\x92\v\n" +
 	"\tJobStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -3273,8 +3152,8 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x04spec\x18\x12 \x01(\fR\x04spec\x12\x16\n" +
 	"\x06pushed\x18\x13 \x01(\x03R\x06pushed\x12\x16\n" +
 	"\x06pulled\x18\x14 \x01(\x03R\x06pulled\x12\x14\n" +
-	"\x05place\x18\x15 \x01(\rR\x05place\x12)\n" +
-	"\x06timing\x18\x16 \x01(\v2\x11.parley.v1.TimingR\x06timing\x12\x18\n" +
+	"\x05place\x18\x15 \x01(\rR\x05place\x12\x16\n" +
+	"\x06timing\x18\x16 \x01(\fR\x06timing\x12\x18\n" +
 	"\aunsaved\x18\x17 \x01(\x01R\aunsaved\x12\x1a\n" +
 	"\binterval\x18\x18 \x01(\x01R\binterval\x12 \n" +
 	"\vquarantined\x18\x19 \x01(\x03R\vquarantined\x12\x16\n" +
@@ -3324,15 +3203,7 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\bJobScore\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\tR\x03set\x12\x16\n" +
 	"\x06metric\x18\x02 \x01(\tR\x06metric\x12\x14\n" +
-	"\x05value\x18\x03 \x01(\x01R\x05value\"z\n" +
-	"\x06Timing\x12\x1b\n" +
-	"\tper_epoch\x18\x01 \x01(\x04R\bperEpoch\x121\n" +
-	"\aworkers\x18\x02 \x03(\v2\x17.parley.v1.WorkerTimingR\aworkers\x12 \n" +
-	"\vutilization\x18\x03 \x01(\fR\vutilization\"b\n" +
-	"\fWorkerTiming\x12\x16\n" +
-	"\x06worker\x18\x01 \x01(\rR\x06worker\x12\x12\n" +
-	"\x04node\x18\x02 \x01(\tR\x04node\x12&\n" +
-	"\x05spent\x18\x03 \x01(\v2\x10.parley.v1.SpentR\x05spent\"7\n" +
+	"\x05value\x18\x03 \x01(\x01R\x05value\"7\n" +
 	"\vStopRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"%\n" +
@@ -3430,7 +3301,7 @@ func file_parley_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_parley_v1_cluster_proto_rawDescData
 }
 
-var file_parley_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
+var file_parley_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
 var file_parley_v1_cluster_proto_goTypes = []any{
 	(*EchoRequest)(nil),         // 0: parley.v1.EchoRequest
 	(*EchoReply)(nil),           // 1: parley.v1.EchoReply
@@ -3454,99 +3325,93 @@ var file_parley_v1_cluster_proto_goTypes = []any{
 	(*JobStatus)(nil),           // 19: parley.v1.JobStatus
 	(*Activity)(nil),            // 20: parley.v1.Activity
 	(*JobScore)(nil),            // 21: parley.v1.JobScore
-	(*Timing)(nil),              // 22: parley.v1.Timing
-	(*WorkerTiming)(nil),        // 23: parley.v1.WorkerTiming
-	(*StopRequest)(nil),         // 24: parley.v1.StopRequest
-	(*StopReply)(nil),           // 25: parley.v1.StopReply
-	(*ScaleRequest)(nil),        // 26: parley.v1.ScaleRequest
-	(*ScaleReply)(nil),          // 27: parley.v1.ScaleReply
-	(*RemoveRequest)(nil),       // 28: parley.v1.RemoveRequest
-	(*RemoveReply)(nil),         // 29: parley.v1.RemoveReply
-	(*FetchRequest)(nil),        // 30: parley.v1.FetchRequest
-	(*FetchReply)(nil),          // 31: parley.v1.FetchReply
-	(*StepRequest)(nil),         // 32: parley.v1.StepRequest
-	(*StepReply)(nil),           // 33: parley.v1.StepReply
-	(*CopyRequest)(nil),         // 34: parley.v1.CopyRequest
-	(*KeepRequest)(nil),         // 35: parley.v1.KeepRequest
-	(*KeepReply)(nil),           // 36: parley.v1.KeepReply
-	(*CoordinatorsRequest)(nil), // 37: parley.v1.CoordinatorsRequest
-	(*CoordinatorsReply)(nil),   // 38: parley.v1.CoordinatorsReply
-	(*CoordinatorStatus)(nil),   // 39: parley.v1.CoordinatorStatus
-	(*DismissRequest)(nil),      // 40: parley.v1.DismissRequest
-	(*DismissReply)(nil),        // 41: parley.v1.DismissReply
-	(*AttendRequest)(nil),       // 42: parley.v1.AttendRequest
-	(*AttendReply)(nil),         // 43: parley.v1.AttendReply
-	nil,                         // 44: parley.v1.MemberStatus.JobMemoryEntry
-	nil,                         // 45: parley.v1.MemberStatus.JobDiskEntry
-	nil,                         // 46: parley.v1.FetchRequest.HeldEntry
-	(*Claim)(nil),               // 47: parley.v1.Claim
-	(*Fault)(nil),               // 48: parley.v1.Fault
-	(*Resources)(nil),           // 49: parley.v1.Resources
-	(*Spent)(nil),               // 50: parley.v1.Spent
+	(*StopRequest)(nil),         // 22: parley.v1.StopRequest
+	(*StopReply)(nil),           // 23: parley.v1.StopReply
+	(*ScaleRequest)(nil),        // 24: parley.v1.ScaleRequest
+	(*ScaleReply)(nil),          // 25: parley.v1.ScaleReply
+	(*RemoveRequest)(nil),       // 26: parley.v1.RemoveRequest
+	(*RemoveReply)(nil),         // 27: parley.v1.RemoveReply
+	(*FetchRequest)(nil),        // 28: parley.v1.FetchRequest
+	(*FetchReply)(nil),          // 29: parley.v1.FetchReply
+	(*StepRequest)(nil),         // 30: parley.v1.StepRequest
+	(*StepReply)(nil),           // 31: parley.v1.StepReply
+	(*CopyRequest)(nil),         // 32: parley.v1.CopyRequest
+	(*KeepRequest)(nil),         // 33: parley.v1.KeepRequest
+	(*KeepReply)(nil),           // 34: parley.v1.KeepReply
+	(*CoordinatorsRequest)(nil), // 35: parley.v1.CoordinatorsRequest
+	(*CoordinatorsReply)(nil),   // 36: parley.v1.CoordinatorsReply
+	(*CoordinatorStatus)(nil),   // 37: parley.v1.CoordinatorStatus
+	(*DismissRequest)(nil),      // 38: parley.v1.DismissRequest
+	(*DismissReply)(nil),        // 39: parley.v1.DismissReply
+	(*AttendRequest)(nil),       // 40: parley.v1.AttendRequest
+	(*AttendReply)(nil),         // 41: parley.v1.AttendReply
+	nil,                         // 42: parley.v1.MemberStatus.JobMemoryEntry
+	nil,                         // 43: parley.v1.MemberStatus.JobDiskEntry
+	nil,                         // 44: parley.v1.FetchRequest.HeldEntry
+	(*Claim)(nil),               // 45: parley.v1.Claim
+	(*Fault)(nil),               // 46: parley.v1.Fault
+	(*Resources)(nil),           // 47: parley.v1.Resources
 }
 var file_parley_v1_cluster_proto_depIdxs = []int32{
 	4,  // 0: parley.v1.DescribeReply.members:type_name -> parley.v1.Member
-	47, // 1: parley.v1.SubmitRequest.claim:type_name -> parley.v1.Claim
+	45, // 1: parley.v1.SubmitRequest.claim:type_name -> parley.v1.Claim
 	19, // 2: parley.v1.WatchReply.status:type_name -> parley.v1.JobStatus
 	14, // 3: parley.v1.WatchReply.outcome:type_name -> parley.v1.Outcome
-	48, // 4: parley.v1.Outcome.fault:type_name -> parley.v1.Fault
+	46, // 4: parley.v1.Outcome.fault:type_name -> parley.v1.Fault
 	17, // 5: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
 	19, // 6: parley.v1.StatusReply.jobs:type_name -> parley.v1.JobStatus
 	17, // 7: parley.v1.StatusReply.lost:type_name -> parley.v1.MemberStatus
-	39, // 8: parley.v1.StatusReply.coordinators:type_name -> parley.v1.CoordinatorStatus
-	49, // 9: parley.v1.MemberStatus.resources:type_name -> parley.v1.Resources
-	44, // 10: parley.v1.MemberStatus.job_memory:type_name -> parley.v1.MemberStatus.JobMemoryEntry
-	45, // 11: parley.v1.MemberStatus.job_disk:type_name -> parley.v1.MemberStatus.JobDiskEntry
+	37, // 8: parley.v1.StatusReply.coordinators:type_name -> parley.v1.CoordinatorStatus
+	47, // 9: parley.v1.MemberStatus.resources:type_name -> parley.v1.Resources
+	42, // 10: parley.v1.MemberStatus.job_memory:type_name -> parley.v1.MemberStatus.JobMemoryEntry
+	43, // 11: parley.v1.MemberStatus.job_disk:type_name -> parley.v1.MemberStatus.JobDiskEntry
 	18, // 12: parley.v1.MemberStatus.unreachable:type_name -> parley.v1.BrokenLink
-	22, // 13: parley.v1.JobStatus.timing:type_name -> parley.v1.Timing
-	21, // 14: parley.v1.JobStatus.score:type_name -> parley.v1.JobScore
-	20, // 15: parley.v1.JobStatus.activity:type_name -> parley.v1.Activity
-	21, // 16: parley.v1.JobStatus.validation:type_name -> parley.v1.JobScore
-	23, // 17: parley.v1.Timing.workers:type_name -> parley.v1.WorkerTiming
-	50, // 18: parley.v1.WorkerTiming.spent:type_name -> parley.v1.Spent
-	46, // 19: parley.v1.FetchRequest.held:type_name -> parley.v1.FetchRequest.HeldEntry
-	39, // 20: parley.v1.CoordinatorsReply.members:type_name -> parley.v1.CoordinatorStatus
-	2,  // 21: parley.v1.Cluster.Describe:input_type -> parley.v1.DescribeRequest
-	0,  // 22: parley.v1.Cluster.Echo:input_type -> parley.v1.EchoRequest
-	10, // 23: parley.v1.Jobs.Submit:input_type -> parley.v1.SubmitRequest
-	12, // 24: parley.v1.Jobs.Watch:input_type -> parley.v1.WatchRequest
-	15, // 25: parley.v1.Jobs.Status:input_type -> parley.v1.StatusRequest
-	24, // 26: parley.v1.Jobs.Stop:input_type -> parley.v1.StopRequest
-	26, // 27: parley.v1.Jobs.Scale:input_type -> parley.v1.ScaleRequest
-	28, // 28: parley.v1.Jobs.Remove:input_type -> parley.v1.RemoveRequest
-	7,  // 29: parley.v1.Jobs.Copying:input_type -> parley.v1.CopyingRequest
-	9,  // 30: parley.v1.Jobs.Backup:input_type -> parley.v1.BackupRequest
-	5,  // 31: parley.v1.Jobs.UploadsInUse:input_type -> parley.v1.UploadsInUseRequest
-	30, // 32: parley.v1.Models.Fetch:input_type -> parley.v1.FetchRequest
-	32, // 33: parley.v1.Council.Step:input_type -> parley.v1.StepRequest
-	34, // 34: parley.v1.Council.Copy:input_type -> parley.v1.CopyRequest
-	35, // 35: parley.v1.Council.Keep:input_type -> parley.v1.KeepRequest
-	37, // 36: parley.v1.Council.Coordinators:input_type -> parley.v1.CoordinatorsRequest
-	40, // 37: parley.v1.Council.Dismiss:input_type -> parley.v1.DismissRequest
-	42, // 38: parley.v1.Ranks.Attend:input_type -> parley.v1.AttendRequest
-	3,  // 39: parley.v1.Cluster.Describe:output_type -> parley.v1.DescribeReply
-	1,  // 40: parley.v1.Cluster.Echo:output_type -> parley.v1.EchoReply
-	11, // 41: parley.v1.Jobs.Submit:output_type -> parley.v1.SubmitReply
-	13, // 42: parley.v1.Jobs.Watch:output_type -> parley.v1.WatchReply
-	16, // 43: parley.v1.Jobs.Status:output_type -> parley.v1.StatusReply
-	25, // 44: parley.v1.Jobs.Stop:output_type -> parley.v1.StopReply
-	27, // 45: parley.v1.Jobs.Scale:output_type -> parley.v1.ScaleReply
-	29, // 46: parley.v1.Jobs.Remove:output_type -> parley.v1.RemoveReply
-	8,  // 47: parley.v1.Jobs.Copying:output_type -> parley.v1.CopyingReply
-	31, // 48: parley.v1.Jobs.Backup:output_type -> parley.v1.FetchReply
-	6,  // 49: parley.v1.Jobs.UploadsInUse:output_type -> parley.v1.UploadsInUseReply
-	31, // 50: parley.v1.Models.Fetch:output_type -> parley.v1.FetchReply
-	33, // 51: parley.v1.Council.Step:output_type -> parley.v1.StepReply
-	31, // 52: parley.v1.Council.Copy:output_type -> parley.v1.FetchReply
-	36, // 53: parley.v1.Council.Keep:output_type -> parley.v1.KeepReply
-	38, // 54: parley.v1.Council.Coordinators:output_type -> parley.v1.CoordinatorsReply
-	41, // 55: parley.v1.Council.Dismiss:output_type -> parley.v1.DismissReply
-	43, // 56: parley.v1.Ranks.Attend:output_type -> parley.v1.AttendReply
-	39, // [39:57] is the sub-list for method output_type
-	21, // [21:39] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	21, // 13: parley.v1.JobStatus.score:type_name -> parley.v1.JobScore
+	20, // 14: parley.v1.JobStatus.activity:type_name -> parley.v1.Activity
+	21, // 15: parley.v1.JobStatus.validation:type_name -> parley.v1.JobScore
+	44, // 16: parley.v1.FetchRequest.held:type_name -> parley.v1.FetchRequest.HeldEntry
+	37, // 17: parley.v1.CoordinatorsReply.members:type_name -> parley.v1.CoordinatorStatus
+	2,  // 18: parley.v1.Cluster.Describe:input_type -> parley.v1.DescribeRequest
+	0,  // 19: parley.v1.Cluster.Echo:input_type -> parley.v1.EchoRequest
+	10, // 20: parley.v1.Jobs.Submit:input_type -> parley.v1.SubmitRequest
+	12, // 21: parley.v1.Jobs.Watch:input_type -> parley.v1.WatchRequest
+	15, // 22: parley.v1.Jobs.Status:input_type -> parley.v1.StatusRequest
+	22, // 23: parley.v1.Jobs.Stop:input_type -> parley.v1.StopRequest
+	24, // 24: parley.v1.Jobs.Scale:input_type -> parley.v1.ScaleRequest
+	26, // 25: parley.v1.Jobs.Remove:input_type -> parley.v1.RemoveRequest
+	7,  // 26: parley.v1.Jobs.Copying:input_type -> parley.v1.CopyingRequest
+	9,  // 27: parley.v1.Jobs.Backup:input_type -> parley.v1.BackupRequest
+	5,  // 28: parley.v1.Jobs.UploadsInUse:input_type -> parley.v1.UploadsInUseRequest
+	28, // 29: parley.v1.Models.Fetch:input_type -> parley.v1.FetchRequest
+	30, // 30: parley.v1.Council.Step:input_type -> parley.v1.StepRequest
+	32, // 31: parley.v1.Council.Copy:input_type -> parley.v1.CopyRequest
+	33, // 32: parley.v1.Council.Keep:input_type -> parley.v1.KeepRequest
+	35, // 33: parley.v1.Council.Coordinators:input_type -> parley.v1.CoordinatorsRequest
+	38, // 34: parley.v1.Council.Dismiss:input_type -> parley.v1.DismissRequest
+	40, // 35: parley.v1.Ranks.Attend:input_type -> parley.v1.AttendRequest
+	3,  // 36: parley.v1.Cluster.Describe:output_type -> parley.v1.DescribeReply
+	1,  // 37: parley.v1.Cluster.Echo:output_type -> parley.v1.EchoReply
+	11, // 38: parley.v1.Jobs.Submit:output_type -> parley.v1.SubmitReply
+	13, // 39: parley.v1.Jobs.Watch:output_type -> parley.v1.WatchReply
+	16, // 40: parley.v1.Jobs.Status:output_type -> parley.v1.StatusReply
+	23, // 41: parley.v1.Jobs.Stop:output_type -> parley.v1.StopReply
+	25, // 42: parley.v1.Jobs.Scale:output_type -> parley.v1.ScaleReply
+	27, // 43: parley.v1.Jobs.Remove:output_type -> parley.v1.RemoveReply
+	8,  // 44: parley.v1.Jobs.Copying:output_type -> parley.v1.CopyingReply
+	29, // 45: parley.v1.Jobs.Backup:output_type -> parley.v1.FetchReply
+	6,  // 46: parley.v1.Jobs.UploadsInUse:output_type -> parley.v1.UploadsInUseReply
+	29, // 47: parley.v1.Models.Fetch:output_type -> parley.v1.FetchReply
+	31, // 48: parley.v1.Council.Step:output_type -> parley.v1.StepReply
+	29, // 49: parley.v1.Council.Copy:output_type -> parley.v1.FetchReply
+	34, // 50: parley.v1.Council.Keep:output_type -> parley.v1.KeepReply
+	36, // 51: parley.v1.Council.Coordinators:output_type -> parley.v1.CoordinatorsReply
+	39, // 52: parley.v1.Council.Dismiss:output_type -> parley.v1.DismissReply
+	41, // 53: parley.v1.Ranks.Attend:output_type -> parley.v1.AttendReply
+	36, // [36:54] is the sub-list for method output_type
+	18, // [18:36] is the sub-list for method input_type
+	18, // [18:18] is the sub-list for extension type_name
+	18, // [18:18] is the sub-list for extension extendee
+	0,  // [0:18] is the sub-list for field type_name
 }
 
 func init() { file_parley_v1_cluster_proto_init() }
@@ -3565,7 +3430,7 @@ func file_parley_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_cluster_proto_rawDesc), len(file_parley_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   47,
+			NumMessages:   45,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

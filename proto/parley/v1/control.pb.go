@@ -3143,7 +3143,7 @@ type Evaluated struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	Unit          *Unit                  `protobuf:"bytes,2,opt,name=unit,proto3" json:"unit,omitempty"`
-	Summary       *Summary               `protobuf:"bytes,3,opt,name=summary,proto3" json:"summary,omitempty"`
+	Summary       []byte                 `protobuf:"bytes,3,opt,name=summary,proto3" json:"summary,omitempty"` // of metric.Summary.Encode
 	Fault         *Fault                 `protobuf:"bytes,4,opt,name=fault,proto3" json:"fault,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3193,7 +3193,7 @@ func (x *Evaluated) GetUnit() *Unit {
 	return nil
 }
 
-func (x *Evaluated) GetSummary() *Summary {
+func (x *Evaluated) GetSummary() []byte {
 	if x != nil {
 		return x.Summary
 	}
@@ -3203,355 +3203,6 @@ func (x *Evaluated) GetSummary() *Summary {
 func (x *Evaluated) GetFault() *Fault {
 	if x != nil {
 		return x.Fault
-	}
-	return nil
-}
-
-// Summary is internal/numeric/metric.Summary.
-type Summary struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	Bits          int32                  `protobuf:"varint,2,opt,name=bits,proto3" json:"bits,omitempty"`
-	Rows          int64                  `protobuf:"varint,3,opt,name=rows,proto3" json:"rows,omitempty"`
-	Unknown       int64                  `protobuf:"varint,4,opt,name=unknown,proto3" json:"unknown,omitempty"`
-	Loss          float64                `protobuf:"fixed64,5,opt,name=loss,proto3" json:"loss,omitempty"`
-	TruePositive  int64                  `protobuf:"varint,6,opt,name=true_positive,json=truePositive,proto3" json:"true_positive,omitempty"`
-	FalsePositive int64                  `protobuf:"varint,7,opt,name=false_positive,json=falsePositive,proto3" json:"false_positive,omitempty"`
-	TrueNegative  int64                  `protobuf:"varint,8,opt,name=true_negative,json=trueNegative,proto3" json:"true_negative,omitempty"`
-	FalseNegative int64                  `protobuf:"varint,9,opt,name=false_negative,json=falseNegative,proto3" json:"false_negative,omitempty"`
-	Images        []uint32               `protobuf:"varint,10,rep,packed,name=images,proto3" json:"images,omitempty"` // ascending, each as the difference to the one before
-	Positives     []int64                `protobuf:"varint,11,rep,packed,name=positives,proto3" json:"positives,omitempty"`
-	Negatives     []int64                `protobuf:"varint,12,rep,packed,name=negatives,proto3" json:"negatives,omitempty"`
-	Mean          float64                `protobuf:"fixed64,13,opt,name=mean,proto3" json:"mean,omitempty"`
-	M2            float64                `protobuf:"fixed64,14,opt,name=m2,proto3" json:"m2,omitempty"`
-	SquaredError  float64                `protobuf:"fixed64,15,opt,name=squared_error,json=squaredError,proto3" json:"squared_error,omitempty"`
-	AbsoluteError float64                `protobuf:"fixed64,16,opt,name=absolute_error,json=absoluteError,proto3" json:"absolute_error,omitempty"`
-	Weight        float64                `protobuf:"fixed64,17,opt,name=weight,proto3" json:"weight,omitempty"`
-	BinRows       []int64                `protobuf:"varint,18,rep,packed,name=bin_rows,json=binRows,proto3" json:"bin_rows,omitempty"` // of probabilities
-	BinPositives  []int64                `protobuf:"varint,19,rep,packed,name=bin_positives,json=binPositives,proto3" json:"bin_positives,omitempty"`
-	BinSums       []float64              `protobuf:"fixed64,20,rep,packed,name=bin_sums,json=binSums,proto3" json:"bin_sums,omitempty"`
-	Deviance      float64                `protobuf:"fixed64,21,opt,name=deviance,proto3" json:"deviance,omitempty"`
-	Exposure      float64                `protobuf:"fixed64,22,opt,name=exposure,proto3" json:"exposure,omitempty"`
-	Counted       float64                `protobuf:"fixed64,23,opt,name=counted,proto3" json:"counted,omitempty"`
-	CountedLog    float64                `protobuf:"fixed64,24,opt,name=counted_log,json=countedLog,proto3" json:"counted_log,omitempty"`
-	Excess        float64                `protobuf:"fixed64,40,opt,name=excess,proto3" json:"excess,omitempty"`
-	Shape         float64                `protobuf:"fixed64,41,opt,name=shape,proto3" json:"shape,omitempty"`
-	Rates         float64                `protobuf:"fixed64,42,opt,name=rates,proto3" json:"rates,omitempty"`
-	ClassExcess   []float64              `protobuf:"fixed64,43,rep,packed,name=class_excess,json=classExcess,proto3" json:"class_excess,omitempty"`
-	Confusion     map[uint32]int64       `protobuf:"bytes,31,rep,name=confusion,proto3" json:"confusion,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // see metric.Confusion
-	Ranking       []byte                 `protobuf:"bytes,44,opt,name=ranking,proto3" json:"ranking,omitempty"`                                                                                 // packed metric.Ranking
-	Residuals     []byte                 `protobuf:"bytes,45,opt,name=residuals,proto3" json:"residuals,omitempty"`                                                                             // packed []conformal.Row
-	Groups        []byte                 `protobuf:"bytes,46,opt,name=groups,proto3" json:"groups,omitempty"`                                                                                   // packed metric.GroupSums
-	Custom        []byte                 `protobuf:"bytes,47,opt,name=custom,proto3" json:"custom,omitempty"`                                                                                   // packed metric.Custom
-	LargestWeight float64                `protobuf:"fixed64,48,opt,name=largest_weight,json=largestWeight,proto3" json:"largest_weight,omitempty"`
-	SpreadWeights float64                `protobuf:"fixed64,49,opt,name=spread_weights,json=spreadWeights,proto3" json:"spread_weights,omitempty"` // see metric.Spread
-	SpreadLosses  float64                `protobuf:"fixed64,50,opt,name=spread_losses,json=spreadLosses,proto3" json:"spread_losses,omitempty"`
-	SpreadSquares float64                `protobuf:"fixed64,51,opt,name=spread_squares,json=spreadSquares,proto3" json:"spread_squares,omitempty"`
-	Targets       map[string]*Summary    `protobuf:"bytes,52,rep,name=targets,proto3" json:"targets,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by output
-	Reported      []byte                 `protobuf:"bytes,60,opt,name=reported,proto3" json:"reported,omitempty"`                                                                         // packed metric.Reported
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Summary) Reset() {
-	*x = Summary{}
-	mi := &file_parley_v1_control_proto_msgTypes[35]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Summary) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Summary) ProtoMessage() {}
-
-func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[35]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Summary.ProtoReflect.Descriptor instead.
-func (*Summary) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{35}
-}
-
-func (x *Summary) GetKind() string {
-	if x != nil {
-		return x.Kind
-	}
-	return ""
-}
-
-func (x *Summary) GetBits() int32 {
-	if x != nil {
-		return x.Bits
-	}
-	return 0
-}
-
-func (x *Summary) GetRows() int64 {
-	if x != nil {
-		return x.Rows
-	}
-	return 0
-}
-
-func (x *Summary) GetUnknown() int64 {
-	if x != nil {
-		return x.Unknown
-	}
-	return 0
-}
-
-func (x *Summary) GetLoss() float64 {
-	if x != nil {
-		return x.Loss
-	}
-	return 0
-}
-
-func (x *Summary) GetTruePositive() int64 {
-	if x != nil {
-		return x.TruePositive
-	}
-	return 0
-}
-
-func (x *Summary) GetFalsePositive() int64 {
-	if x != nil {
-		return x.FalsePositive
-	}
-	return 0
-}
-
-func (x *Summary) GetTrueNegative() int64 {
-	if x != nil {
-		return x.TrueNegative
-	}
-	return 0
-}
-
-func (x *Summary) GetFalseNegative() int64 {
-	if x != nil {
-		return x.FalseNegative
-	}
-	return 0
-}
-
-func (x *Summary) GetImages() []uint32 {
-	if x != nil {
-		return x.Images
-	}
-	return nil
-}
-
-func (x *Summary) GetPositives() []int64 {
-	if x != nil {
-		return x.Positives
-	}
-	return nil
-}
-
-func (x *Summary) GetNegatives() []int64 {
-	if x != nil {
-		return x.Negatives
-	}
-	return nil
-}
-
-func (x *Summary) GetMean() float64 {
-	if x != nil {
-		return x.Mean
-	}
-	return 0
-}
-
-func (x *Summary) GetM2() float64 {
-	if x != nil {
-		return x.M2
-	}
-	return 0
-}
-
-func (x *Summary) GetSquaredError() float64 {
-	if x != nil {
-		return x.SquaredError
-	}
-	return 0
-}
-
-func (x *Summary) GetAbsoluteError() float64 {
-	if x != nil {
-		return x.AbsoluteError
-	}
-	return 0
-}
-
-func (x *Summary) GetWeight() float64 {
-	if x != nil {
-		return x.Weight
-	}
-	return 0
-}
-
-func (x *Summary) GetBinRows() []int64 {
-	if x != nil {
-		return x.BinRows
-	}
-	return nil
-}
-
-func (x *Summary) GetBinPositives() []int64 {
-	if x != nil {
-		return x.BinPositives
-	}
-	return nil
-}
-
-func (x *Summary) GetBinSums() []float64 {
-	if x != nil {
-		return x.BinSums
-	}
-	return nil
-}
-
-func (x *Summary) GetDeviance() float64 {
-	if x != nil {
-		return x.Deviance
-	}
-	return 0
-}
-
-func (x *Summary) GetExposure() float64 {
-	if x != nil {
-		return x.Exposure
-	}
-	return 0
-}
-
-func (x *Summary) GetCounted() float64 {
-	if x != nil {
-		return x.Counted
-	}
-	return 0
-}
-
-func (x *Summary) GetCountedLog() float64 {
-	if x != nil {
-		return x.CountedLog
-	}
-	return 0
-}
-
-func (x *Summary) GetExcess() float64 {
-	if x != nil {
-		return x.Excess
-	}
-	return 0
-}
-
-func (x *Summary) GetShape() float64 {
-	if x != nil {
-		return x.Shape
-	}
-	return 0
-}
-
-func (x *Summary) GetRates() float64 {
-	if x != nil {
-		return x.Rates
-	}
-	return 0
-}
-
-func (x *Summary) GetClassExcess() []float64 {
-	if x != nil {
-		return x.ClassExcess
-	}
-	return nil
-}
-
-func (x *Summary) GetConfusion() map[uint32]int64 {
-	if x != nil {
-		return x.Confusion
-	}
-	return nil
-}
-
-func (x *Summary) GetRanking() []byte {
-	if x != nil {
-		return x.Ranking
-	}
-	return nil
-}
-
-func (x *Summary) GetResiduals() []byte {
-	if x != nil {
-		return x.Residuals
-	}
-	return nil
-}
-
-func (x *Summary) GetGroups() []byte {
-	if x != nil {
-		return x.Groups
-	}
-	return nil
-}
-
-func (x *Summary) GetCustom() []byte {
-	if x != nil {
-		return x.Custom
-	}
-	return nil
-}
-
-func (x *Summary) GetLargestWeight() float64 {
-	if x != nil {
-		return x.LargestWeight
-	}
-	return 0
-}
-
-func (x *Summary) GetSpreadWeights() float64 {
-	if x != nil {
-		return x.SpreadWeights
-	}
-	return 0
-}
-
-func (x *Summary) GetSpreadLosses() float64 {
-	if x != nil {
-		return x.SpreadLosses
-	}
-	return 0
-}
-
-func (x *Summary) GetSpreadSquares() float64 {
-	if x != nil {
-		return x.SpreadSquares
-	}
-	return 0
-}
-
-func (x *Summary) GetTargets() map[string]*Summary {
-	if x != nil {
-		return x.Targets
-	}
-	return nil
-}
-
-func (x *Summary) GetReported() []byte {
-	if x != nil {
-		return x.Reported
 	}
 	return nil
 }
@@ -3583,7 +3234,7 @@ type Saved struct {
 
 func (x *Saved) Reset() {
 	*x = Saved{}
-	mi := &file_parley_v1_control_proto_msgTypes[36]
+	mi := &file_parley_v1_control_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3595,7 +3246,7 @@ func (x *Saved) String() string {
 func (*Saved) ProtoMessage() {}
 
 func (x *Saved) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[36]
+	mi := &file_parley_v1_control_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3608,7 +3259,7 @@ func (x *Saved) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Saved.ProtoReflect.Descriptor instead.
 func (*Saved) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{36}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Saved) GetJob() string {
@@ -3682,7 +3333,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_parley_v1_control_proto_msgTypes[37]
+	mi := &file_parley_v1_control_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3694,7 +3345,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[37]
+	mi := &file_parley_v1_control_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3707,7 +3358,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{37}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Refused) GetJob() string {
@@ -3778,7 +3429,7 @@ type CoordinatorMessage struct {
 
 func (x *CoordinatorMessage) Reset() {
 	*x = CoordinatorMessage{}
-	mi := &file_parley_v1_control_proto_msgTypes[38]
+	mi := &file_parley_v1_control_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3790,7 +3441,7 @@ func (x *CoordinatorMessage) String() string {
 func (*CoordinatorMessage) ProtoMessage() {}
 
 func (x *CoordinatorMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[38]
+	mi := &file_parley_v1_control_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3803,7 +3454,7 @@ func (x *CoordinatorMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorMessage.ProtoReflect.Descriptor instead.
 func (*CoordinatorMessage) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{38}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *CoordinatorMessage) GetBody() isCoordinatorMessage_Body {
@@ -4231,7 +3882,7 @@ type Welcome struct {
 
 func (x *Welcome) Reset() {
 	*x = Welcome{}
-	mi := &file_parley_v1_control_proto_msgTypes[39]
+	mi := &file_parley_v1_control_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4243,7 +3894,7 @@ func (x *Welcome) String() string {
 func (*Welcome) ProtoMessage() {}
 
 func (x *Welcome) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[39]
+	mi := &file_parley_v1_control_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4256,7 +3907,7 @@ func (x *Welcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Welcome.ProtoReflect.Descriptor instead.
 func (*Welcome) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{39}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Welcome) GetNode() string {
@@ -4280,7 +3931,7 @@ type HeartbeatAck struct {
 
 func (x *HeartbeatAck) Reset() {
 	*x = HeartbeatAck{}
-	mi := &file_parley_v1_control_proto_msgTypes[40]
+	mi := &file_parley_v1_control_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4292,7 +3943,7 @@ func (x *HeartbeatAck) String() string {
 func (*HeartbeatAck) ProtoMessage() {}
 
 func (x *HeartbeatAck) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[40]
+	mi := &file_parley_v1_control_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4305,7 +3956,7 @@ func (x *HeartbeatAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatAck.ProtoReflect.Descriptor instead.
 func (*HeartbeatAck) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{40}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *HeartbeatAck) GetSequence() uint64 {
@@ -4362,7 +4013,7 @@ type Absent struct {
 
 func (x *Absent) Reset() {
 	*x = Absent{}
-	mi := &file_parley_v1_control_proto_msgTypes[41]
+	mi := &file_parley_v1_control_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4374,7 +4025,7 @@ func (x *Absent) String() string {
 func (*Absent) ProtoMessage() {}
 
 func (x *Absent) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[41]
+	mi := &file_parley_v1_control_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4387,7 +4038,7 @@ func (x *Absent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Absent.ProtoReflect.Descriptor instead.
 func (*Absent) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{41}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Absent) GetLeftOut() []string {
@@ -4420,7 +4071,7 @@ type Scan struct {
 
 func (x *Scan) Reset() {
 	*x = Scan{}
-	mi := &file_parley_v1_control_proto_msgTypes[42]
+	mi := &file_parley_v1_control_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4432,7 +4083,7 @@ func (x *Scan) String() string {
 func (*Scan) ProtoMessage() {}
 
 func (x *Scan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[42]
+	mi := &file_parley_v1_control_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4445,7 +4096,7 @@ func (x *Scan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scan.ProtoReflect.Descriptor instead.
 func (*Scan) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{42}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Scan) GetJob() string {
@@ -4494,7 +4145,7 @@ type SharedScan struct {
 
 func (x *SharedScan) Reset() {
 	*x = SharedScan{}
-	mi := &file_parley_v1_control_proto_msgTypes[43]
+	mi := &file_parley_v1_control_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4506,7 +4157,7 @@ func (x *SharedScan) String() string {
 func (*SharedScan) ProtoMessage() {}
 
 func (x *SharedScan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[43]
+	mi := &file_parley_v1_control_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4519,7 +4170,7 @@ func (x *SharedScan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedScan.ProtoReflect.Descriptor instead.
 func (*SharedScan) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{43}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *SharedScan) GetListing() []byte {
@@ -4562,7 +4213,7 @@ type Fit struct {
 
 func (x *Fit) Reset() {
 	*x = Fit{}
-	mi := &file_parley_v1_control_proto_msgTypes[44]
+	mi := &file_parley_v1_control_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4574,7 +4225,7 @@ func (x *Fit) String() string {
 func (*Fit) ProtoMessage() {}
 
 func (x *Fit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[44]
+	mi := &file_parley_v1_control_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4587,7 +4238,7 @@ func (x *Fit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fit.ProtoReflect.Descriptor instead.
 func (*Fit) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{44}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Fit) GetJob() string {
@@ -4676,7 +4327,7 @@ type Prepare struct {
 
 func (x *Prepare) Reset() {
 	*x = Prepare{}
-	mi := &file_parley_v1_control_proto_msgTypes[45]
+	mi := &file_parley_v1_control_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4688,7 +4339,7 @@ func (x *Prepare) String() string {
 func (*Prepare) ProtoMessage() {}
 
 func (x *Prepare) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[45]
+	mi := &file_parley_v1_control_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4701,7 +4352,7 @@ func (x *Prepare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prepare.ProtoReflect.Descriptor instead.
 func (*Prepare) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{45}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Prepare) GetJob() string {
@@ -4796,7 +4447,7 @@ type Create struct {
 
 func (x *Create) Reset() {
 	*x = Create{}
-	mi := &file_parley_v1_control_proto_msgTypes[46]
+	mi := &file_parley_v1_control_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4808,7 +4459,7 @@ func (x *Create) String() string {
 func (*Create) ProtoMessage() {}
 
 func (x *Create) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[46]
+	mi := &file_parley_v1_control_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4821,7 +4472,7 @@ func (x *Create) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Create.ProtoReflect.Descriptor instead.
 func (*Create) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{46}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Create) GetJob() string {
@@ -4960,7 +4611,7 @@ type Probe struct {
 
 func (x *Probe) Reset() {
 	*x = Probe{}
-	mi := &file_parley_v1_control_proto_msgTypes[47]
+	mi := &file_parley_v1_control_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4972,7 +4623,7 @@ func (x *Probe) String() string {
 func (*Probe) ProtoMessage() {}
 
 func (x *Probe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[47]
+	mi := &file_parley_v1_control_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4985,7 +4636,7 @@ func (x *Probe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Probe.ProtoReflect.Descriptor instead.
 func (*Probe) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{47}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Probe) GetJob() string {
@@ -5039,7 +4690,7 @@ type Recall struct {
 
 func (x *Recall) Reset() {
 	*x = Recall{}
-	mi := &file_parley_v1_control_proto_msgTypes[48]
+	mi := &file_parley_v1_control_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5051,7 +4702,7 @@ func (x *Recall) String() string {
 func (*Recall) ProtoMessage() {}
 
 func (x *Recall) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[48]
+	mi := &file_parley_v1_control_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5064,7 +4715,7 @@ func (x *Recall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recall.ProtoReflect.Descriptor instead.
 func (*Recall) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{48}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Recall) GetJob() string {
@@ -5109,7 +4760,7 @@ type Route struct {
 
 func (x *Route) Reset() {
 	*x = Route{}
-	mi := &file_parley_v1_control_proto_msgTypes[49]
+	mi := &file_parley_v1_control_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5121,7 +4772,7 @@ func (x *Route) String() string {
 func (*Route) ProtoMessage() {}
 
 func (x *Route) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[49]
+	mi := &file_parley_v1_control_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5134,7 +4785,7 @@ func (x *Route) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Route.ProtoReflect.Descriptor instead.
 func (*Route) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{49}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Route) GetJob() string {
@@ -5172,7 +4823,7 @@ type Yield struct {
 
 func (x *Yield) Reset() {
 	*x = Yield{}
-	mi := &file_parley_v1_control_proto_msgTypes[50]
+	mi := &file_parley_v1_control_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5184,7 +4835,7 @@ func (x *Yield) String() string {
 func (*Yield) ProtoMessage() {}
 
 func (x *Yield) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[50]
+	mi := &file_parley_v1_control_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5197,7 +4848,7 @@ func (x *Yield) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Yield.ProtoReflect.Descriptor instead.
 func (*Yield) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{50}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Yield) GetJob() string {
@@ -5253,7 +4904,7 @@ type CopyOrder struct {
 
 func (x *CopyOrder) Reset() {
 	*x = CopyOrder{}
-	mi := &file_parley_v1_control_proto_msgTypes[51]
+	mi := &file_parley_v1_control_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5265,7 +4916,7 @@ func (x *CopyOrder) String() string {
 func (*CopyOrder) ProtoMessage() {}
 
 func (x *CopyOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[51]
+	mi := &file_parley_v1_control_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5278,7 +4929,7 @@ func (x *CopyOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyOrder.ProtoReflect.Descriptor instead.
 func (*CopyOrder) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{51}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *CopyOrder) GetJob() string {
@@ -5351,7 +5002,7 @@ type Promote struct {
 
 func (x *Promote) Reset() {
 	*x = Promote{}
-	mi := &file_parley_v1_control_proto_msgTypes[52]
+	mi := &file_parley_v1_control_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5363,7 +5014,7 @@ func (x *Promote) String() string {
 func (*Promote) ProtoMessage() {}
 
 func (x *Promote) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[52]
+	mi := &file_parley_v1_control_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5376,7 +5027,7 @@ func (x *Promote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Promote.ProtoReflect.Descriptor instead.
 func (*Promote) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{52}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Promote) GetJob() string {
@@ -5417,7 +5068,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_parley_v1_control_proto_msgTypes[53]
+	mi := &file_parley_v1_control_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5429,7 +5080,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[53]
+	mi := &file_parley_v1_control_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5442,7 +5093,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{53}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Snapshot) GetJob() string {
@@ -5489,7 +5140,7 @@ type Commit struct {
 
 func (x *Commit) Reset() {
 	*x = Commit{}
-	mi := &file_parley_v1_control_proto_msgTypes[54]
+	mi := &file_parley_v1_control_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5501,7 +5152,7 @@ func (x *Commit) String() string {
 func (*Commit) ProtoMessage() {}
 
 func (x *Commit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[54]
+	mi := &file_parley_v1_control_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5514,7 +5165,7 @@ func (x *Commit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Commit.ProtoReflect.Descriptor instead.
 func (*Commit) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{54}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Commit) GetJob() string {
@@ -5570,7 +5221,7 @@ type FittedFile struct {
 
 func (x *FittedFile) Reset() {
 	*x = FittedFile{}
-	mi := &file_parley_v1_control_proto_msgTypes[55]
+	mi := &file_parley_v1_control_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5582,7 +5233,7 @@ func (x *FittedFile) String() string {
 func (*FittedFile) ProtoMessage() {}
 
 func (x *FittedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[55]
+	mi := &file_parley_v1_control_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5595,7 +5246,7 @@ func (x *FittedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FittedFile.ProtoReflect.Descriptor instead.
 func (*FittedFile) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{55}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *FittedFile) GetSha256() string {
@@ -5621,7 +5272,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_parley_v1_control_proto_msgTypes[56]
+	mi := &file_parley_v1_control_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5633,7 +5284,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[56]
+	mi := &file_parley_v1_control_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5646,7 +5297,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{56}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{55}
 }
 
 // Range describes a range of parameters. A key is the index of a parameter.
@@ -5666,7 +5317,7 @@ type Range struct {
 
 func (x *Range) Reset() {
 	*x = Range{}
-	mi := &file_parley_v1_control_proto_msgTypes[57]
+	mi := &file_parley_v1_control_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5678,7 +5329,7 @@ func (x *Range) String() string {
 func (*Range) ProtoMessage() {}
 
 func (x *Range) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[57]
+	mi := &file_parley_v1_control_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5691,7 +5342,7 @@ func (x *Range) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Range.ProtoReflect.Descriptor instead.
 func (*Range) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{57}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Range) GetRange() param.RangeID {
@@ -5742,7 +5393,7 @@ type FenceOrder struct {
 
 func (x *FenceOrder) Reset() {
 	*x = FenceOrder{}
-	mi := &file_parley_v1_control_proto_msgTypes[58]
+	mi := &file_parley_v1_control_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5754,7 +5405,7 @@ func (x *FenceOrder) String() string {
 func (*FenceOrder) ProtoMessage() {}
 
 func (x *FenceOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[58]
+	mi := &file_parley_v1_control_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5767,7 +5418,7 @@ func (x *FenceOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceOrder.ProtoReflect.Descriptor instead.
 func (*FenceOrder) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{58}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *FenceOrder) GetJob() string {
@@ -5802,7 +5453,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_parley_v1_control_proto_msgTypes[59]
+	mi := &file_parley_v1_control_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5814,7 +5465,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[59]
+	mi := &file_parley_v1_control_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5827,7 +5478,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{59}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Assign) GetJob() string {
@@ -5860,7 +5511,7 @@ type Assignment struct {
 
 func (x *Assignment) Reset() {
 	*x = Assignment{}
-	mi := &file_parley_v1_control_proto_msgTypes[60]
+	mi := &file_parley_v1_control_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5872,7 +5523,7 @@ func (x *Assignment) String() string {
 func (*Assignment) ProtoMessage() {}
 
 func (x *Assignment) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[60]
+	mi := &file_parley_v1_control_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5885,7 +5536,7 @@ func (x *Assignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assignment.ProtoReflect.Descriptor instead.
 func (*Assignment) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{60}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Assignment) GetWorker() param.Worker {
@@ -5927,7 +5578,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_parley_v1_control_proto_msgTypes[61]
+	mi := &file_parley_v1_control_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5939,7 +5590,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[61]
+	mi := &file_parley_v1_control_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5952,7 +5603,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{61}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Release) GetJob() string {
@@ -5980,7 +5631,7 @@ type Evaluate struct {
 
 func (x *Evaluate) Reset() {
 	*x = Evaluate{}
-	mi := &file_parley_v1_control_proto_msgTypes[62]
+	mi := &file_parley_v1_control_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5992,7 +5643,7 @@ func (x *Evaluate) String() string {
 func (*Evaluate) ProtoMessage() {}
 
 func (x *Evaluate) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[62]
+	mi := &file_parley_v1_control_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6005,7 +5656,7 @@ func (x *Evaluate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evaluate.ProtoReflect.Descriptor instead.
 func (*Evaluate) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{62}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Evaluate) GetJob() string {
@@ -6050,7 +5701,7 @@ type Save struct {
 
 func (x *Save) Reset() {
 	*x = Save{}
-	mi := &file_parley_v1_control_proto_msgTypes[63]
+	mi := &file_parley_v1_control_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6062,7 +5713,7 @@ func (x *Save) String() string {
 func (*Save) ProtoMessage() {}
 
 func (x *Save) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[63]
+	mi := &file_parley_v1_control_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6075,7 +5726,7 @@ func (x *Save) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Save.ProtoReflect.Descriptor instead.
 func (*Save) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{63}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Save) GetJob() string {
@@ -6157,7 +5808,7 @@ type Poll struct {
 
 func (x *Poll) Reset() {
 	*x = Poll{}
-	mi := &file_parley_v1_control_proto_msgTypes[64]
+	mi := &file_parley_v1_control_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6169,7 +5820,7 @@ func (x *Poll) String() string {
 func (*Poll) ProtoMessage() {}
 
 func (x *Poll) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[64]
+	mi := &file_parley_v1_control_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6182,7 +5833,7 @@ func (x *Poll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Poll.ProtoReflect.Descriptor instead.
 func (*Poll) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{64}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{63}
 }
 
 // End has a node drop a job, whatever the node still does for it.
@@ -6207,7 +5858,7 @@ type End struct {
 
 func (x *End) Reset() {
 	*x = End{}
-	mi := &file_parley_v1_control_proto_msgTypes[65]
+	mi := &file_parley_v1_control_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6219,7 +5870,7 @@ func (x *End) String() string {
 func (*End) ProtoMessage() {}
 
 func (x *End) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[65]
+	mi := &file_parley_v1_control_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6232,7 +5883,7 @@ func (x *End) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use End.ProtoReflect.Descriptor instead.
 func (*End) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{65}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *End) GetJob() string {
@@ -6288,7 +5939,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_parley_v1_control_proto_msgTypes[66]
+	mi := &file_parley_v1_control_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6300,7 +5951,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[66]
+	mi := &file_parley_v1_control_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6313,7 +5964,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{66}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Forget) GetJob() string {
@@ -6346,7 +5997,7 @@ type Deliver struct {
 
 func (x *Deliver) Reset() {
 	*x = Deliver{}
-	mi := &file_parley_v1_control_proto_msgTypes[67]
+	mi := &file_parley_v1_control_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6358,7 +6009,7 @@ func (x *Deliver) String() string {
 func (*Deliver) ProtoMessage() {}
 
 func (x *Deliver) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[67]
+	mi := &file_parley_v1_control_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6371,7 +6022,7 @@ func (x *Deliver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deliver.ProtoReflect.Descriptor instead.
 func (*Deliver) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{67}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Deliver) GetJob() string {
@@ -6429,7 +6080,7 @@ type StreamOrder struct {
 
 func (x *StreamOrder) Reset() {
 	*x = StreamOrder{}
-	mi := &file_parley_v1_control_proto_msgTypes[68]
+	mi := &file_parley_v1_control_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6441,7 +6092,7 @@ func (x *StreamOrder) String() string {
 func (*StreamOrder) ProtoMessage() {}
 
 func (x *StreamOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[68]
+	mi := &file_parley_v1_control_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6454,7 +6105,7 @@ func (x *StreamOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamOrder.ProtoReflect.Descriptor instead.
 func (*StreamOrder) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{68}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *StreamOrder) GetJob() string {
@@ -6497,7 +6148,7 @@ type StreamReport struct {
 
 func (x *StreamReport) Reset() {
 	*x = StreamReport{}
-	mi := &file_parley_v1_control_proto_msgTypes[69]
+	mi := &file_parley_v1_control_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6509,7 +6160,7 @@ func (x *StreamReport) String() string {
 func (*StreamReport) ProtoMessage() {}
 
 func (x *StreamReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[69]
+	mi := &file_parley_v1_control_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6522,7 +6173,7 @@ func (x *StreamReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamReport.ProtoReflect.Descriptor instead.
 func (*StreamReport) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{69}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *StreamReport) GetJob() string {
@@ -6817,61 +6468,12 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03set\x18\x01 \x01(\tB\f\x82\xb5\x18\bplan.SetR\x03set\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12\"\n" +
 	"\x04term\x18\x03 \x01(\x04B\x0e\x82\xb5\x18\n" +
-	"param.TermR\x04term\"\x98\x01\n" +
+	"param.TermR\x04term\"\x84\x01\n" +
 	"\tEvaluated\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12#\n" +
-	"\x04unit\x18\x02 \x01(\v2\x0f.parley.v1.UnitR\x04unit\x12,\n" +
-	"\asummary\x18\x03 \x01(\v2\x12.parley.v1.SummaryR\asummary\x12&\n" +
-	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\"\xc4\n" +
-	"\n" +
-	"\aSummary\x12\x12\n" +
-	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
-	"\x04bits\x18\x02 \x01(\x05R\x04bits\x12\x12\n" +
-	"\x04rows\x18\x03 \x01(\x03R\x04rows\x12\x18\n" +
-	"\aunknown\x18\x04 \x01(\x03R\aunknown\x12\x12\n" +
-	"\x04loss\x18\x05 \x01(\x01R\x04loss\x12#\n" +
-	"\rtrue_positive\x18\x06 \x01(\x03R\ftruePositive\x12%\n" +
-	"\x0efalse_positive\x18\a \x01(\x03R\rfalsePositive\x12#\n" +
-	"\rtrue_negative\x18\b \x01(\x03R\ftrueNegative\x12%\n" +
-	"\x0efalse_negative\x18\t \x01(\x03R\rfalseNegative\x12\x16\n" +
-	"\x06images\x18\n" +
-	" \x03(\rR\x06images\x12\x1c\n" +
-	"\tpositives\x18\v \x03(\x03R\tpositives\x12\x1c\n" +
-	"\tnegatives\x18\f \x03(\x03R\tnegatives\x12\x12\n" +
-	"\x04mean\x18\r \x01(\x01R\x04mean\x12\x0e\n" +
-	"\x02m2\x18\x0e \x01(\x01R\x02m2\x12#\n" +
-	"\rsquared_error\x18\x0f \x01(\x01R\fsquaredError\x12%\n" +
-	"\x0eabsolute_error\x18\x10 \x01(\x01R\rabsoluteError\x12\x16\n" +
-	"\x06weight\x18\x11 \x01(\x01R\x06weight\x12\x19\n" +
-	"\bbin_rows\x18\x12 \x03(\x03R\abinRows\x12#\n" +
-	"\rbin_positives\x18\x13 \x03(\x03R\fbinPositives\x12\x19\n" +
-	"\bbin_sums\x18\x14 \x03(\x01R\abinSums\x12\x1a\n" +
-	"\bdeviance\x18\x15 \x01(\x01R\bdeviance\x12\x1a\n" +
-	"\bexposure\x18\x16 \x01(\x01R\bexposure\x12\x18\n" +
-	"\acounted\x18\x17 \x01(\x01R\acounted\x12\x1f\n" +
-	"\vcounted_log\x18\x18 \x01(\x01R\n" +
-	"countedLog\x12\x16\n" +
-	"\x06excess\x18( \x01(\x01R\x06excess\x12\x14\n" +
-	"\x05shape\x18) \x01(\x01R\x05shape\x12\x14\n" +
-	"\x05rates\x18* \x01(\x01R\x05rates\x12!\n" +
-	"\fclass_excess\x18+ \x03(\x01R\vclassExcess\x12?\n" +
-	"\tconfusion\x18\x1f \x03(\v2!.parley.v1.Summary.ConfusionEntryR\tconfusion\x12\x18\n" +
-	"\aranking\x18, \x01(\fR\aranking\x12\x1c\n" +
-	"\tresiduals\x18- \x01(\fR\tresiduals\x12\x16\n" +
-	"\x06groups\x18. \x01(\fR\x06groups\x12\x16\n" +
-	"\x06custom\x18/ \x01(\fR\x06custom\x12%\n" +
-	"\x0elargest_weight\x180 \x01(\x01R\rlargestWeight\x12%\n" +
-	"\x0espread_weights\x181 \x01(\x01R\rspreadWeights\x12#\n" +
-	"\rspread_losses\x182 \x01(\x01R\fspreadLosses\x12%\n" +
-	"\x0espread_squares\x183 \x01(\x01R\rspreadSquares\x129\n" +
-	"\atargets\x184 \x03(\v2\x1f.parley.v1.Summary.TargetsEntryR\atargets\x12\x1a\n" +
-	"\breported\x18< \x01(\fR\breported\x1a<\n" +
-	"\x0eConfusionEntry\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1aN\n" +
-	"\fTargetsEntry\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key\x12(\n" +
-	"\x05value\x18\x02 \x01(\v2\x12.parley.v1.SummaryR\x05value:\x028\x01\"\xdb\x01\n" +
+	"\x04unit\x18\x02 \x01(\v2\x0f.parley.v1.UnitR\x04unit\x12\x18\n" +
+	"\asummary\x18\x03 \x01(\fR\asummary\x12&\n" +
+	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\"\xdb\x01\n" +
 	"\x05Saved\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
 	"\x06sha256\x18\x02 \x01(\tR\x06sha256\x12\x18\n" +
@@ -7122,7 +6724,7 @@ func file_parley_v1_control_proto_rawDescGZIP() []byte {
 	return file_parley_v1_control_proto_rawDescData
 }
 
-var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 77)
+var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 74)
 var file_parley_v1_control_proto_goTypes = []any{
 	(*AgentMessage)(nil),       // 0: parley.v1.AgentMessage
 	(*Hello)(nil),              // 1: parley.v1.Hello
@@ -7159,53 +6761,50 @@ var file_parley_v1_control_proto_goTypes = []any{
 	(*WorkerEnd)(nil),          // 32: parley.v1.WorkerEnd
 	(*Unit)(nil),               // 33: parley.v1.Unit
 	(*Evaluated)(nil),          // 34: parley.v1.Evaluated
-	(*Summary)(nil),            // 35: parley.v1.Summary
-	(*Saved)(nil),              // 36: parley.v1.Saved
-	(*Refused)(nil),            // 37: parley.v1.Refused
-	(*CoordinatorMessage)(nil), // 38: parley.v1.CoordinatorMessage
-	(*Welcome)(nil),            // 39: parley.v1.Welcome
-	(*HeartbeatAck)(nil),       // 40: parley.v1.HeartbeatAck
-	(*Absent)(nil),             // 41: parley.v1.Absent
-	(*Scan)(nil),               // 42: parley.v1.Scan
-	(*SharedScan)(nil),         // 43: parley.v1.SharedScan
-	(*Fit)(nil),                // 44: parley.v1.Fit
-	(*Prepare)(nil),            // 45: parley.v1.Prepare
-	(*Create)(nil),             // 46: parley.v1.Create
-	(*Probe)(nil),              // 47: parley.v1.Probe
-	(*Recall)(nil),             // 48: parley.v1.Recall
-	(*Route)(nil),              // 49: parley.v1.Route
-	(*Yield)(nil),              // 50: parley.v1.Yield
-	(*CopyOrder)(nil),          // 51: parley.v1.CopyOrder
-	(*Promote)(nil),            // 52: parley.v1.Promote
-	(*Snapshot)(nil),           // 53: parley.v1.Snapshot
-	(*Commit)(nil),             // 54: parley.v1.Commit
-	(*FittedFile)(nil),         // 55: parley.v1.FittedFile
-	(*Drained)(nil),            // 56: parley.v1.Drained
-	(*Range)(nil),              // 57: parley.v1.Range
-	(*FenceOrder)(nil),         // 58: parley.v1.FenceOrder
-	(*Assign)(nil),             // 59: parley.v1.Assign
-	(*Assignment)(nil),         // 60: parley.v1.Assignment
-	(*Release)(nil),            // 61: parley.v1.Release
-	(*Evaluate)(nil),           // 62: parley.v1.Evaluate
-	(*Save)(nil),               // 63: parley.v1.Save
-	(*Poll)(nil),               // 64: parley.v1.Poll
-	(*End)(nil),                // 65: parley.v1.End
-	(*Forget)(nil),             // 66: parley.v1.Forget
-	(*Deliver)(nil),            // 67: parley.v1.Deliver
-	(*StreamOrder)(nil),        // 68: parley.v1.StreamOrder
-	(*StreamReport)(nil),       // 69: parley.v1.StreamReport
-	nil,                        // 70: parley.v1.Heartbeat.JobsEntry
-	nil,                        // 71: parley.v1.Heartbeat.HeardEntry
-	nil,                        // 72: parley.v1.Heartbeat.JobMemoryEntry
-	nil,                        // 73: parley.v1.Resources.StoredEntry
-	nil,                        // 74: parley.v1.Snapped.PartsEntry
-	nil,                        // 75: parley.v1.Summary.ConfusionEntry
-	nil,                        // 76: parley.v1.Summary.TargetsEntry
-	(*Fault)(nil),              // 77: parley.v1.Fault
-	(*Spent)(nil),              // 78: parley.v1.Spent
-	(*Claim)(nil),              // 79: parley.v1.Claim
-	(*GetRowsRequest)(nil),     // 80: parley.v1.GetRowsRequest
-	(*GetRowsReply)(nil),       // 81: parley.v1.GetRowsReply
+	(*Saved)(nil),              // 35: parley.v1.Saved
+	(*Refused)(nil),            // 36: parley.v1.Refused
+	(*CoordinatorMessage)(nil), // 37: parley.v1.CoordinatorMessage
+	(*Welcome)(nil),            // 38: parley.v1.Welcome
+	(*HeartbeatAck)(nil),       // 39: parley.v1.HeartbeatAck
+	(*Absent)(nil),             // 40: parley.v1.Absent
+	(*Scan)(nil),               // 41: parley.v1.Scan
+	(*SharedScan)(nil),         // 42: parley.v1.SharedScan
+	(*Fit)(nil),                // 43: parley.v1.Fit
+	(*Prepare)(nil),            // 44: parley.v1.Prepare
+	(*Create)(nil),             // 45: parley.v1.Create
+	(*Probe)(nil),              // 46: parley.v1.Probe
+	(*Recall)(nil),             // 47: parley.v1.Recall
+	(*Route)(nil),              // 48: parley.v1.Route
+	(*Yield)(nil),              // 49: parley.v1.Yield
+	(*CopyOrder)(nil),          // 50: parley.v1.CopyOrder
+	(*Promote)(nil),            // 51: parley.v1.Promote
+	(*Snapshot)(nil),           // 52: parley.v1.Snapshot
+	(*Commit)(nil),             // 53: parley.v1.Commit
+	(*FittedFile)(nil),         // 54: parley.v1.FittedFile
+	(*Drained)(nil),            // 55: parley.v1.Drained
+	(*Range)(nil),              // 56: parley.v1.Range
+	(*FenceOrder)(nil),         // 57: parley.v1.FenceOrder
+	(*Assign)(nil),             // 58: parley.v1.Assign
+	(*Assignment)(nil),         // 59: parley.v1.Assignment
+	(*Release)(nil),            // 60: parley.v1.Release
+	(*Evaluate)(nil),           // 61: parley.v1.Evaluate
+	(*Save)(nil),               // 62: parley.v1.Save
+	(*Poll)(nil),               // 63: parley.v1.Poll
+	(*End)(nil),                // 64: parley.v1.End
+	(*Forget)(nil),             // 65: parley.v1.Forget
+	(*Deliver)(nil),            // 66: parley.v1.Deliver
+	(*StreamOrder)(nil),        // 67: parley.v1.StreamOrder
+	(*StreamReport)(nil),       // 68: parley.v1.StreamReport
+	nil,                        // 69: parley.v1.Heartbeat.JobsEntry
+	nil,                        // 70: parley.v1.Heartbeat.HeardEntry
+	nil,                        // 71: parley.v1.Heartbeat.JobMemoryEntry
+	nil,                        // 72: parley.v1.Resources.StoredEntry
+	nil,                        // 73: parley.v1.Snapped.PartsEntry
+	(*Fault)(nil),              // 74: parley.v1.Fault
+	(*Spent)(nil),              // 75: parley.v1.Spent
+	(*Claim)(nil),              // 76: parley.v1.Claim
+	(*GetRowsRequest)(nil),     // 77: parley.v1.GetRowsRequest
+	(*GetRowsReply)(nil),       // 78: parley.v1.GetRowsReply
 }
 var file_parley_v1_control_proto_depIdxs = []int32{
 	1,   // 0: parley.v1.AgentMessage.hello:type_name -> parley.v1.Hello
@@ -7216,8 +6815,8 @@ var file_parley_v1_control_proto_depIdxs = []int32{
 	30,  // 5: parley.v1.AgentMessage.fenced:type_name -> parley.v1.Fenced
 	32,  // 6: parley.v1.AgentMessage.worker_end:type_name -> parley.v1.WorkerEnd
 	34,  // 7: parley.v1.AgentMessage.evaluated:type_name -> parley.v1.Evaluated
-	36,  // 8: parley.v1.AgentMessage.saved:type_name -> parley.v1.Saved
-	37,  // 9: parley.v1.AgentMessage.refused:type_name -> parley.v1.Refused
+	35,  // 8: parley.v1.AgentMessage.saved:type_name -> parley.v1.Saved
+	36,  // 9: parley.v1.AgentMessage.refused:type_name -> parley.v1.Refused
 	15,  // 10: parley.v1.AgentMessage.fitted:type_name -> parley.v1.Fitted
 	19,  // 11: parley.v1.AgentMessage.probed:type_name -> parley.v1.Probed
 	23,  // 12: parley.v1.AgentMessage.yielded:type_name -> parley.v1.Yielded
@@ -7230,108 +6829,104 @@ var file_parley_v1_control_proto_depIdxs = []int32{
 	3,   // 19: parley.v1.AgentMessage.piece:type_name -> parley.v1.Piece
 	17,  // 20: parley.v1.AgentMessage.remark:type_name -> parley.v1.Remark
 	21,  // 21: parley.v1.AgentMessage.recalled:type_name -> parley.v1.Recalled
-	69,  // 22: parley.v1.AgentMessage.stream:type_name -> parley.v1.StreamReport
+	68,  // 22: parley.v1.AgentMessage.stream:type_name -> parley.v1.StreamReport
 	4,   // 23: parley.v1.Hello.holds:type_name -> parley.v1.Holding
 	7,   // 24: parley.v1.Hello.counters:type_name -> parley.v1.Counters
 	2,   // 25: parley.v1.Hello.predecessor:type_name -> parley.v1.Death
 	10,  // 26: parley.v1.Holding.workers:type_name -> parley.v1.WorkerStatus
-	70,  // 27: parley.v1.Heartbeat.jobs:type_name -> parley.v1.Heartbeat.JobsEntry
+	69,  // 27: parley.v1.Heartbeat.jobs:type_name -> parley.v1.Heartbeat.JobsEntry
 	8,   // 28: parley.v1.Heartbeat.resources:type_name -> parley.v1.Resources
 	7,   // 29: parley.v1.Heartbeat.counters:type_name -> parley.v1.Counters
-	71,  // 30: parley.v1.Heartbeat.heard:type_name -> parley.v1.Heartbeat.HeardEntry
-	72,  // 31: parley.v1.Heartbeat.job_memory:type_name -> parley.v1.Heartbeat.JobMemoryEntry
+	70,  // 30: parley.v1.Heartbeat.heard:type_name -> parley.v1.Heartbeat.HeardEntry
+	71,  // 31: parley.v1.Heartbeat.job_memory:type_name -> parley.v1.Heartbeat.JobMemoryEntry
 	6,   // 32: parley.v1.Heartbeat.unreached:type_name -> parley.v1.LinkFailure
-	73,  // 33: parley.v1.Resources.stored:type_name -> parley.v1.Resources.StoredEntry
+	72,  // 33: parley.v1.Resources.stored:type_name -> parley.v1.Resources.StoredEntry
 	10,  // 34: parley.v1.JobProgress.workers:type_name -> parley.v1.WorkerStatus
 	11,  // 35: parley.v1.JobProgress.ranges:type_name -> parley.v1.RangeStatus
-	77,  // 36: parley.v1.JobProgress.fault:type_name -> parley.v1.Fault
-	78,  // 37: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
+	74,  // 36: parley.v1.JobProgress.fault:type_name -> parley.v1.Fault
+	75,  // 37: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
 	12,  // 38: parley.v1.RangeStatus.tallies:type_name -> parley.v1.Tally
 	13,  // 39: parley.v1.Tally.step:type_name -> parley.v1.Step
-	77,  // 40: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
+	74,  // 40: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
 	33,  // 41: parley.v1.Fitted.unit:type_name -> parley.v1.Unit
-	77,  // 42: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
+	74,  // 42: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
 	33,  // 43: parley.v1.Fitted.merged:type_name -> parley.v1.Unit
-	77,  // 44: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
-	77,  // 45: parley.v1.Created.fault:type_name -> parley.v1.Fault
+	74,  // 44: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
+	74,  // 45: parley.v1.Created.fault:type_name -> parley.v1.Fault
 	20,  // 46: parley.v1.Probed.found:type_name -> parley.v1.Found
-	77,  // 47: parley.v1.Probed.fault:type_name -> parley.v1.Fault
+	74,  // 47: parley.v1.Probed.fault:type_name -> parley.v1.Fault
 	22,  // 48: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
 	20,  // 49: parley.v1.Recalled.found:type_name -> parley.v1.Found
-	77,  // 50: parley.v1.Recalled.fault:type_name -> parley.v1.Fault
-	77,  // 51: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
-	77,  // 52: parley.v1.Copied.fault:type_name -> parley.v1.Fault
-	77,  // 53: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
+	74,  // 50: parley.v1.Recalled.fault:type_name -> parley.v1.Fault
+	74,  // 51: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
+	74,  // 52: parley.v1.Copied.fault:type_name -> parley.v1.Fault
+	74,  // 53: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
 	22,  // 54: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
-	74,  // 55: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
-	77,  // 56: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
+	73,  // 55: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
+	74,  // 56: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
 	22,  // 57: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
-	77,  // 58: parley.v1.Committed.fault:type_name -> parley.v1.Fault
-	77,  // 59: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
+	74,  // 58: parley.v1.Committed.fault:type_name -> parley.v1.Fault
+	74,  // 59: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
 	31,  // 60: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
-	77,  // 61: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
-	77,  // 62: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
-	78,  // 63: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
+	74,  // 61: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
+	74,  // 62: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
+	75,  // 63: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
 	33,  // 64: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
-	35,  // 65: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
-	77,  // 66: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
-	75,  // 67: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
-	76,  // 68: parley.v1.Summary.targets:type_name -> parley.v1.Summary.TargetsEntry
-	77,  // 69: parley.v1.Saved.fault:type_name -> parley.v1.Fault
-	39,  // 70: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
-	40,  // 71: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
-	42,  // 72: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
-	45,  // 73: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
-	46,  // 74: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
-	58,  // 75: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
-	59,  // 76: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
-	61,  // 77: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
-	62,  // 78: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
-	63,  // 79: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
-	65,  // 80: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
-	64,  // 81: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
-	44,  // 82: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
-	47,  // 83: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
-	49,  // 84: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
-	50,  // 85: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
-	53,  // 86: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
-	54,  // 87: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
-	56,  // 88: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
-	66,  // 89: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
-	67,  // 90: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
-	51,  // 91: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
-	52,  // 92: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
-	3,   // 93: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
-	41,  // 94: parley.v1.CoordinatorMessage.absent:type_name -> parley.v1.Absent
-	48,  // 95: parley.v1.CoordinatorMessage.recall:type_name -> parley.v1.Recall
-	68,  // 96: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
-	43,  // 97: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
-	43,  // 98: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
-	33,  // 99: parley.v1.Fit.units:type_name -> parley.v1.Unit
-	57,  // 100: parley.v1.Create.ranges:type_name -> parley.v1.Range
-	22,  // 101: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
-	22,  // 102: parley.v1.Recall.from:type_name -> parley.v1.CheckpointName
-	22,  // 103: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
-	22,  // 104: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
-	55,  // 105: parley.v1.Commit.fitted:type_name -> parley.v1.FittedFile
-	31,  // 106: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
-	60,  // 107: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
-	60,  // 108: parley.v1.Release.workers:type_name -> parley.v1.Assignment
-	33,  // 109: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
-	79,  // 110: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
-	63,  // 111: parley.v1.StreamOrder.save:type_name -> parley.v1.Save
-	77,  // 112: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
-	9,   // 113: parley.v1.Heartbeat.JobsEntry.value:type_name -> parley.v1.JobProgress
-	35,  // 114: parley.v1.Summary.TargetsEntry.value:type_name -> parley.v1.Summary
-	0,   // 115: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
-	80,  // 116: parley.v1.Control.GetDictionary:input_type -> parley.v1.GetRowsRequest
-	38,  // 117: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
-	81,  // 118: parley.v1.Control.GetDictionary:output_type -> parley.v1.GetRowsReply
-	117, // [117:119] is the sub-list for method output_type
-	115, // [115:117] is the sub-list for method input_type
-	115, // [115:115] is the sub-list for extension type_name
-	115, // [115:115] is the sub-list for extension extendee
-	0,   // [0:115] is the sub-list for field type_name
+	74,  // 65: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
+	74,  // 66: parley.v1.Saved.fault:type_name -> parley.v1.Fault
+	38,  // 67: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
+	39,  // 68: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
+	41,  // 69: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
+	44,  // 70: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
+	45,  // 71: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
+	57,  // 72: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
+	58,  // 73: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
+	60,  // 74: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
+	61,  // 75: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
+	62,  // 76: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
+	64,  // 77: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
+	63,  // 78: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
+	43,  // 79: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
+	46,  // 80: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
+	48,  // 81: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
+	49,  // 82: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
+	52,  // 83: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
+	53,  // 84: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
+	55,  // 85: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
+	65,  // 86: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
+	66,  // 87: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
+	50,  // 88: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
+	51,  // 89: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
+	3,   // 90: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
+	40,  // 91: parley.v1.CoordinatorMessage.absent:type_name -> parley.v1.Absent
+	47,  // 92: parley.v1.CoordinatorMessage.recall:type_name -> parley.v1.Recall
+	67,  // 93: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
+	42,  // 94: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
+	42,  // 95: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
+	33,  // 96: parley.v1.Fit.units:type_name -> parley.v1.Unit
+	56,  // 97: parley.v1.Create.ranges:type_name -> parley.v1.Range
+	22,  // 98: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
+	22,  // 99: parley.v1.Recall.from:type_name -> parley.v1.CheckpointName
+	22,  // 100: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
+	22,  // 101: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
+	54,  // 102: parley.v1.Commit.fitted:type_name -> parley.v1.FittedFile
+	31,  // 103: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
+	59,  // 104: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
+	59,  // 105: parley.v1.Release.workers:type_name -> parley.v1.Assignment
+	33,  // 106: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
+	76,  // 107: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
+	62,  // 108: parley.v1.StreamOrder.save:type_name -> parley.v1.Save
+	74,  // 109: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
+	9,   // 110: parley.v1.Heartbeat.JobsEntry.value:type_name -> parley.v1.JobProgress
+	0,   // 111: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
+	77,  // 112: parley.v1.Control.GetDictionary:input_type -> parley.v1.GetRowsRequest
+	37,  // 113: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
+	78,  // 114: parley.v1.Control.GetDictionary:output_type -> parley.v1.GetRowsReply
+	113, // [113:115] is the sub-list for method output_type
+	111, // [111:113] is the sub-list for method input_type
+	111, // [111:111] is the sub-list for extension type_name
+	111, // [111:111] is the sub-list for extension extendee
+	0,   // [0:111] is the sub-list for field type_name
 }
 
 func init() { file_parley_v1_control_proto_init() }
@@ -7368,7 +6963,7 @@ func file_parley_v1_control_proto_init() {
 		(*AgentMessage_Stream)(nil),
 	}
 	file_parley_v1_control_proto_msgTypes[8].OneofWrappers = []any{}
-	file_parley_v1_control_proto_msgTypes[38].OneofWrappers = []any{
+	file_parley_v1_control_proto_msgTypes[37].OneofWrappers = []any{
 		(*CoordinatorMessage_Welcome)(nil),
 		(*CoordinatorMessage_Ack)(nil),
 		(*CoordinatorMessage_Scan)(nil),
@@ -7403,7 +6998,7 @@ func file_parley_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_control_proto_rawDesc), len(file_parley_v1_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   77,
+			NumMessages:   74,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
