@@ -5,7 +5,6 @@ import (
 	"encoding/gob"
 
 	"parley/internal/diagnostics/drift"
-	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/rows/table"
 	"parley/predict/offline"
@@ -32,8 +31,6 @@ type Accumulator struct {
 
 // Encode returns the accumulator as bytes, for another process of the same version of Parley.
 func (a *Accumulator) Encode() ([]byte, error) {
-	a.eachSummary((*metric.Summary).Pack)
-	defer a.eachSummary((*metric.Summary).Unpack)
 	var out bytes.Buffer
 	err := gob.NewEncoder(&out).Encode(a)
 	return out.Bytes(), err
@@ -45,16 +42,7 @@ func Decode(data []byte) (*Accumulator, error) {
 	if err := gob.NewDecoder(bytes.NewReader(data)).Decode(a); err != nil {
 		return nil, param.Errorf(param.Corrupt, "evaluation statistics: %w", err)
 	}
-	a.eachSummary((*metric.Summary).Unpack)
 	return a, nil
-}
-
-func (a *Accumulator) eachSummary(visit func(*metric.Summary)) {
-	for _, p := range a.partitions() {
-		for _, t := range p.Groups {
-			visit(&t.Summary)
-		}
-	}
 }
 
 func (a *Accumulator) partitions() []*Partition {

@@ -12,36 +12,26 @@ import (
 	"parley/internal/process/panics"
 )
 
-// Pack prepares a summary for encoding by moving LabelSum and Covered into Counted. Checkpoints have only
-// that one field for both, since no Kind uses both.
-func (s *Summary) Pack() {
+// fields is a Summary without its JSON methods.
+type fields Summary
+
+// MarshalJSON writes LabelSum and Covered as Counted. Checkpoints have only that one field for both, since no Kind
+// uses both.
+func (s Summary) MarshalJSON() ([]byte, error) {
 	s.Counted = s.LabelSum + s.Covered
-	s.LabelSum, s.Covered = 0, 0
+	return json.Marshal(fields(s))
 }
 
-// Unpack is the inverse of Pack.
-func (s *Summary) Unpack() {
+// UnmarshalJSON is the inverse of MarshalJSON.
+func (s *Summary) UnmarshalJSON(text []byte) error {
+	err := json.Unmarshal(text, (*fields)(s))
 	if s.Kind == Quantiles {
 		s.Covered = s.Counted
 	} else {
 		s.LabelSum = s.Counted
 	}
 	s.Counted = 0
-}
-
-// packed is a Summary without its JSON methods.
-type packed Summary
-
-// MarshalJSON encodes the packed summary.
-func (s Summary) MarshalJSON() ([]byte, error) {
-	s.Pack()
-	return json.Marshal(packed(s))
-}
-
-// UnmarshalJSON is the inverse of MarshalJSON.
-func (s *Summary) UnmarshalJSON(text []byte) error {
-	defer s.Unpack()
-	return json.Unmarshal(text, (*packed)(s))
+	return err
 }
 
 // Code codes the summary of a model with labels in binary: the fields that its JSON has, which leaves out only Ranking.

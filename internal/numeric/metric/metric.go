@@ -117,7 +117,7 @@ type Summary struct {
 	// Exposure, CountedLog and Rates give the null model and its deviance. With the label y, the exposure t and the
 	// variance power p, Exposure is Σ t^(2-p).
 	Exposure float64 `json:"exposure,omitempty"`
-	// Counted is 0 except in an encoded summary: see Pack.
+	// Counted is 0 except in the JSON of a summary: see MarshalJSON.
 	Counted float64 `json:"counted,omitempty"`
 	// CountedLog is Σ y·ln(y/t) for Counts, Σ ln(y/t) for gamma, and Σ y^(2-p) for other Amounts.
 	CountedLog float64 `json:"counted_log,omitempty"`
