@@ -26,7 +26,6 @@ import (
 	"parley/method/gbdt/boost"
 	"parley/method/irls"
 	"parley/method/lda/onlineem"
-	"parley/method/linear"
 	"parley/method/lsi/lanczos"
 	"parley/method/neural/mlp"
 	"parley/method/nmf/hals"
@@ -81,8 +80,6 @@ func New(s Settings) (Method, error) { return constructors[s.Job.Method().Name](
 
 // hooks maps the name of a model kind to its hooks, if it has any.
 var hooks = map[string]kind.Hooks{
-	"logistic":  linear.Hooks{},
-	"linear":    linear.Hooks{},
 	"softmax":   softmax.Hooks{},
 	"fm":        fm.Hooks{},
 	"mlp":       mlp.Hooks{},

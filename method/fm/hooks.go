@@ -1,29 +1,16 @@
 package fm
 
 import (
-	"context"
 	"fmt"
 
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/plan/choice"
 )
 
 // Hooks are the kind.Hooks of fm.
 type Hooks struct{}
-
-// Prepare chooses the L2 strength of a least-squares model by a pilot fit to the sample.
-func (Hooks) Prepare(_ context.Context, s *choice.Sample, found *plan.SampleStatistics) error {
-	const minShare = 1.0 / 3 // a sample with a smaller share of the rows cannot tell whether factors overfit
-	m, stats := &s.Job.Model, found.Statistics
-	if m.RowLoss().IsLeastSquares() && float64(stats.Rows) >= minShare*float64(s.Train.Expanded().Rows) {
-		pilot := choice.Pilot{Rank: m.Rank, Rate: 0.1, Candidates: []float64{0, 8, 24}}
-		stats.Precision = pilot.Precision(s.Job, s.Sample, stats)
-	}
-	return nil
-}
 
 // Check rejects a model that is too large.
 func (Hooks) Check(p *plan.Plan) error {

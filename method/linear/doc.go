@@ -14,8 +14,7 @@
 //   - linear.go has Model, and the interfaces of the update rules that it takes steps with.
 //   - learn.go computes a worker's contribution to a round of mini-batch training.
 //   - fullbatch.go sums gradients, Hessians and Hessian-vector products for Newton's method.
-//   - predict.go evaluates and predicts.
-//   - hooks.go chooses a default L2 strength, and explains predictions.
+//   - predict.go evaluates, predicts and explains predictions.
 //
 // The full-batch solvers are below this package: newton, and quasinewton for large models. Package lbfgs,
 // also below it, has the two-loop recursion and the line search that quasinewton shares with method/gam.

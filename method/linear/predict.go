@@ -103,3 +103,13 @@ func setMargins(dst []float64, rows *batch.CSR, first int, weights []float32) (u
 	}
 	return unknown
 }
+
+// Explain appends the terms of a row's margin (its raw score), weight × value, to dst. Package predict calls it to show
+// how much each feature contributes to a prediction. columns and values are the row's nonzeros, and weights is the
+// whole model.
+func (*Model) Explain(dst []batch.Contribution, columns []uint32, values, weights []float32) []batch.Contribution {
+	for i, column := range columns {
+		dst = append(dst, batch.Contribution{Column: column, Value: weights[column] * values[i]})
+	}
+	return dst
+}

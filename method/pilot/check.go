@@ -79,7 +79,8 @@ func (c comparison) check(ctx context.Context, own *fit, found *plan.SampleStati
 // fitReference fits a linear model with the job's loss, starting with adam, which suits the most kinds of data. It
 // returns nil if no linear kind has that loss.
 func fitReference(ctx context.Context, p *plan.Plan, rows *subsample) (*fit, error) {
-	j := *p.Job
+	adam := job.Optimizer{Kind: "adam", Rate: 0.03, Beta1: 0.9, Beta2: 0.999, Epsilon: 1e-8}
+	j := singleWorker(p, adam, referenceEpochs, referenceRounds)
 	if !j.Model.About().IsConvex() {
 		j.Model = choice.LinearModel(&j.Model)
 	}
@@ -88,17 +89,11 @@ func fitReference(ctx context.Context, p *plan.Plan, rows *subsample) (*fit, err
 	}
 	j.Model.L1, j.Model.L2 = 0, 0
 	j.Model.RawPenalty, j.Model.PenalizeBias = false, false
-	j.Optimizer = job.Optimizer{Kind: "adam", Rate: 0.03, Beta1: 0.9, Beta2: 0.999, Epsilon: 1e-8}
-	j.Run.ResolvedRun = job.ResolvedRun{Rules: j.Run.Rules}
-	j.Run.Epochs = referenceEpochs
-	j.Run.Workers = 1
-	j.Run.Tolerance = 0
-	j.Run.Batch = int(p.TrainRows)/referenceRounds + 1
 	j.Auto = &job.AutoSettings{Rules: job.AutoRules, Given: true, L2: true, Rate: true}
 	train, stats := *p.Train, *p.Train.Statistics
 	train.Statistics = &stats
 	stats.RateFactor = 0 // that factor is for the job's own optimizer
-	p = plan.New(&j, &train)
+	p = plan.New(j, &train)
 	completed, _ := choice.Of(nil, p)
 	first, err := newProblem(p.For(completed), rows).train(ctx, 1)
 	if err != nil {

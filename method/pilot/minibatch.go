@@ -26,8 +26,19 @@ type initializer interface {
 
 // train fits each fold by the job's mini-batch optimizer, with the learning rate multiplied by a factor.
 func (x *problem) train(ctx context.Context, rateFactor float64) (*fit, error) {
-	j, perEpoch := x.scaledJob()
+	j := *x.plan.Job
 	j.Optimizer.Rate *= rateFactor
+	f, err := x.trainJob(ctx, j)
+	if err != nil {
+		return nil, err
+	}
+	f.rateFactor = rateFactor
+	return f, nil
+}
+
+// trainJob fits each fold by a job that differs from that of the plan only in its learning rate or its penalty.
+func (x *problem) trainJob(ctx context.Context, variant job.Job) (*fit, error) {
+	j, perEpoch := x.scaledJob(variant)
 	penalty := x.plan.Scaling.Penalty(x.plan.Keys)
 	j.Model.L1 = penalty.L1(j.Model.L1)
 	m, err := method.New(method.Settings{Job: j, PerEpoch: param.Round(perEpoch)})
@@ -39,15 +50,25 @@ func (x *problem) train(ctx context.Context, rateFactor float64) (*fit, error) {
 	for _, part := range x.parts {
 		weights = append(weights, r.fitRows(part.train))
 	}
-	f := x.validate(weights)
-	f.rateFactor = rateFactor
-	return f, ctx.Err()
+	return x.validate(weights), ctx.Err()
+}
+
+// singleWorker returns a job in which one worker trains the model of a plan, in epochs of some rounds each.
+func singleWorker(p *plan.Plan, optimizer job.Optimizer, epochs, perEpoch int) *job.Job {
+	j := *p.Job
+	j.Optimizer = optimizer
+	j.Run.ResolvedRun = job.ResolvedRun{Rules: j.Run.Rules}
+	j.Run.Epochs = epochs
+	j.Run.Workers = 1
+	j.Run.Tolerance = 0
+	j.Run.Batch = int(p.TrainRows)/perEpoch + 1
+	return &j
 }
 
 // scaledJob returns the job whose steps on the subsample are like those of the real job on all rows, and the number of
 // rounds in its epochs.
-func (x *problem) scaledJob() (_ *job.Job, perEpoch int) {
-	j, rows := *x.plan.Job, len(x.parts[0].train)
+func (x *problem) scaledJob(j job.Job) (_ *job.Job, perEpoch int) {
+	rows := len(x.parts[0].train)
 	// A gradient is the same however its rows are divided, and the servers make up for more workers by momentum.
 	j.Run.Workers = min(j.Run.Workers, optim.PlainMeanWorkers)
 	if !j.TakesLocalSteps() {

@@ -2,8 +2,8 @@
 // factorization machines whose job fixes the optimizer or the penalty, and so has no validation of its own.
 //
 // The fits run in memory, with the job's own model and update rule, and are scored on rows that they have left out. They
-// choose the learning rate, if the job leaves it unset. A linear model that adam fits to the same rows shows what is
-// attainable, and settings that fall clearly short of it get the warning poor_settings.
+// choose the L2 strength and the learning rate, if the job leaves them unset. A linear model that adam fits to the same
+// rows shows what is attainable, and settings that fall clearly short of it get the warning poor_settings.
 //
 // node/agent calls Run on the trainer that has sampled the rows. The result depends only on the job and the sample.
 package pilot
@@ -24,8 +24,9 @@ type Reducer interface {
 	LinearPart(j *job.Job) *job.Job
 }
 
-// Run adds the results of pilot fits to what is known of a sample: a factor for the learning rate, the attainable gain
-// or a warning. raw has the sampled rows with their offsets. It does nothing for a job that needs no pilot.
+// Run adds the results of pilot fits to what is known of a sample: the L2 strength, a factor for the learning rate, the
+// attainable gain or a warning. raw has the sampled rows with their offsets. It does nothing for a job that needs no
+// pilot.
 func Run(ctx context.Context, s *choice.Sample, raw *batch.CSR, found *plan.SampleStatistics) error {
 	j := s.Job
 	h, partial := method.HooksOf(j).(Reducer)
@@ -38,6 +39,9 @@ func Run(ctx context.Context, s *choice.Sample, raw *batch.CSR, found *plan.Samp
 	train := *s.Train
 	train.Statistics, train.Prepared = found.Statistics, found.Prepared
 	p := plan.New(j, &train)
+	if err := choosePenalty(ctx, p, raw); err != nil {
+		return err
+	}
 	completed, _ := choice.Of(method.HooksOf(j), p)
 	p = p.For(completed)
 	rows := newSubsample(p, raw)

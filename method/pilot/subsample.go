@@ -47,9 +47,17 @@ func newSubsample(p *plan.Plan, sampled *batch.CSR) *subsample {
 	work := max(usualWork, min(maxWork, float64(p.TrainRows)*perRow*min(passes, 2*usualEpochs)/jobPasses))
 	affordable := work * min(1, usualEpochs/epochs) / perRow
 	n := min(sampled.Rows(), int(min(affordable, max(enoughRows, rowsPerKey*float64(stats.Used)*width))))
+	return subsampleOf(p, sampled, randomOrder(sampled)[:n], int(2*affordable))
+}
 
-	rows := &batch.CSR{Offsets: []uint32{0}}
-	for _, i := range linalg.Shuffle(buffer.Sequence[int](sampled.Rows()))[:n] {
+// randomOrder returns the numbers of the rows in a fixed random order.
+func randomOrder(rows *batch.CSR) []int { return linalg.Shuffle(buffer.Sequence[int](rows.Rows())) }
+
+// subsampleOf returns some of the sampled rows, or nil if they are too few. It validates more than one fold only if
+// their fits have at most mostRows together.
+func subsampleOf(p *plan.Plan, sampled *batch.CSR, chosen []int, mostRows int) *subsample {
+	rows, n := &batch.CSR{Offsets: []uint32{0}}, len(chosen)
+	for _, i := range chosen {
 		if batch.Weight(sampled.Weights, i) > 0 {
 			columns, values, _ := sampled.Known(i, int(p.Train.Columns))
 			rows.AddRow(sampled, i, columns, values)
@@ -58,7 +66,7 @@ func newSubsample(p *plan.Plan, sampled *batch.CSR) *subsample {
 	if rows.Rows() < leastRows {
 		return nil
 	}
-	folds := min(param.Parts, (validationRows*param.Parts+n-1)/n, max(1, int(2*affordable)/n))
+	folds := min(param.Parts, (validationRows*param.Parts+n-1)/n, max(1, mostRows/n))
 	share := min(1, float64(n)/float64(p.TrainRows)) * (param.Parts - 1) / param.Parts
 	return &subsample{rows: rows, folds: folds, share: share}
 }

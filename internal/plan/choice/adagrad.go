@@ -36,9 +36,9 @@ const (
 	MaxPenalizedKeys = 1 << 20
 	// From largeRows training rows on, a job with more than 4 workers aims for half of wantedRounds.
 	largeRows = 1_000_000
-	// sparsePrecision divided by the number of rows is the default L2 strength for sparse data. It suits weak signals,
+	// SparsePrecision divided by the number of rows is the default L2 strength for sparse data. It suits weak signals,
 	// such as clicks.
-	sparsePrecision = 8
+	SparsePrecision = 8
 )
 
 // adagrad chooses the unset workers, batch size, learning rate and L2 strength of a linear model that is trained by
@@ -135,7 +135,7 @@ func (x *Problem) chooseRate(j *job.Job, train *plan.Manifest) []Decision {
 			o.Rate = float64(o.Rate * max(0.7, min(1.5, math.Sqrt(x.weightedRows()/(4*x.keys)))))
 		}
 		return []Decision{{"optimizer.rate", o.Rate, "it suits the norm of the rows, and decays to 0 over the run"}}
-	case steps < enoughSteps/4 && !x.sparse():
+	case steps < enoughSteps/4 && !x.Sparse():
 		o.Rate = float64(o.Rate * min(maxBoost, linalg.Exp(linalg.Log(enoughSteps/steps)/3)))
 		return []Decision{{"optimizer.rate", o.Rate, fmt.Sprintf("a larger learning rate makes up for only %.0f updates", steps)}}
 	}
@@ -171,8 +171,8 @@ func (x *Problem) overfitPenalty(j *job.Job) float64 {
 	}
 	switch columns := float64(x.Used); {
 	case x.documents() || x.Text != nil:
-	case x.sparse() && x.informative() < 20*columns:
-		return cmp.Or(x.Precision, sparsePrecision) * unit
+	case x.Sparse() && x.informative() < 20*columns:
+		return cmp.Or(x.Precision, SparsePrecision) * unit
 	case x.informative() < 5*columns:
 		return unit
 	}

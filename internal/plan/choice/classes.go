@@ -47,7 +47,7 @@ func (x *Problem) tooManyClasses(p *plan.Plan) string {
 	if rateCuts(p) == 0 {
 		limit = x.pathLimit(p.Job)
 	}
-	if x.loss.Labels != objective.Classes || !x.sparse() || keys*pathKeyBytes <= limit {
+	if x.loss.Labels != objective.Classes || !x.Sparse() || keys*pathKeyBytes <= limit {
 		return ""
 	}
 	return fmt.Sprintf("%d classes have %d parameters, for which quasi_newton would need %.1f GB and dozens of passes",

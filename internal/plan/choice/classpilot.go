@@ -18,6 +18,8 @@ const (
 	// The pilot has about pilotClasses classes. It takes them in runs of pilotRun neighbors, since classes with similar
 	// names are often the ones that are confused.
 	pilotClasses, pilotRun = 128, 8
+	// maxPilotWork bounds the parameter updates of an epoch.
+	maxPilotWork = 30_000_000
 	// It multiplies the learning rate by rateCut, up to maxRateCuts times.
 	rateCut, maxRateCuts = 0.6, 10
 )
@@ -31,7 +33,7 @@ func (s *Sample) ClassPilot(stats *scaling.Statistics) []byte {
 	x.width = float64(len(s.Labels))
 	x.keys = float64(stats.Used+1) * x.width
 	if j.Auto == nil || j.Auto.Given && !(j.Auto.Rate && j.Optimizer.Kind == "adagrad") || j.IsStream() ||
-		j.Model.Init != "" || !x.sparse() || x.width <= 2 || s.Columns*int64(x.width)*pathKeyBytes <= x.pathLimit(&j) {
+		j.Model.Init != "" || !x.Sparse() || x.width <= 2 || s.Columns*int64(x.width)*pathKeyBytes <= x.pathLimit(&j) {
 		return nil
 	}
 	j.Run.Epochs = minClassEpochs
@@ -48,6 +50,17 @@ func (s *Sample) ClassPilot(stats *scaling.Statistics) []byte {
 		losses = next
 	}
 	return []byte{cuts}
+}
+
+// clearlyLower reports whether the paired losses a are lower than b by more than a standard error.
+func clearlyLower(a, b []float64) bool {
+	var sum, squares float64
+	for i := range a {
+		d := b[i] - a[i]
+		sum += d
+		squares += float64(d * d)
+	}
+	return sum > math.Sqrt(squares)
 }
 
 // rateCuts returns the result of ClassPilot, or -1 if it has not run.

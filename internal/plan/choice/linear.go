@@ -66,8 +66,8 @@ func NewProblem(p *plan.Plan) *Problem {
 	return x
 }
 
-// sparse reports whether a row has few of the columns.
-func (x *Problem) sparse() bool { return x.Nonzeros < 0.1*float64(x.Used) }
+// Sparse reports whether a row has few of the columns.
+func (x *Problem) Sparse() bool { return x.Nonzeros < 0.1*float64(x.Used) }
 
 // documents reports whether the rows are documents of norm 1.
 func (x *Problem) documents() bool { return x.Documents || normalizes(x.Text) }
@@ -228,7 +228,7 @@ func (x *Problem) prefersAdaGrad(j *job.Job, train *plan.Manifest, solver *param
 	case solver.Thorough:
 	// Expanded counts are shuffled only within groups, so they stay nearly as sorted as the table, which hurts adagrad.
 	case train.Expansion != nil && len(train.Expansion.Groups) > 1:
-	case x.loss.Margins && (train.Sparse || x.Text != nil) && x.sparse():
+	case x.loss.Margins && (train.Sparse || x.Text != nil) && x.Sparse():
 		return "on sparse rows, hinge generalizes better with early stopping than at the optimum"
 	}
 	return ""

@@ -62,7 +62,7 @@ type Statistics struct {
 	// Frequent are the columns that occur in the most rows, the most frequent first.
 	Frequent []uint32 `json:",omitempty"`
 	Traffic  *Traffic `json:",omitempty"`
-	// Precision is the L2 penalty that a pilot run on the sample has chosen: see choice.Pilot.
+	// Precision is the L2 strength times the rows that package pilot has chosen, or 0 for the default.
 	Precision float64 `json:",omitempty"`
 	// RateFactor multiplies the default learning rate, unless it is 0. AttainableGain is a lower bound on the mean loss
 	// that a linear model can save against the null model, or 0. Package pilot sets both.
