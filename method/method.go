@@ -29,7 +29,6 @@ import (
 	"parley/method/lsi/lanczos"
 	"parley/method/neural/mlp"
 	"parley/method/nmf/hals"
-	"parley/method/softmax"
 	"parley/ps"
 	"parley/trainer"
 )
@@ -80,7 +79,6 @@ func New(s Settings) (Method, error) { return constructors[s.Job.Method().Name](
 
 // hooks maps the name of a model kind to its hooks, if it has any.
 var hooks = map[string]kind.Hooks{
-	"softmax":   softmax.Hooks{},
 	"fm":        fm.Hooks{},
 	"mlp":       mlp.Hooks{},
 	"wide_deep": mlp.Hooks{},

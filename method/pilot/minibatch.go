@@ -2,6 +2,7 @@ package pilot
 
 import (
 	"context"
+	"iter"
 	"math"
 	"slices"
 
@@ -101,15 +102,14 @@ func (r *run) fitRows(rows []batch.Row) []float32 {
 		h.Init(r.job, nil, param.Key(r.penalizedKeys()))(state[:r.keys], 0)
 	}
 	model, workers := r.learner(r.rule), r.job.Run.Workers
+	if m, ok := model.(inPlaceLearner); ok && workers == 1 && r.rule.Local() && r.rule.Lazy() {
+		return r.stepInPlace(m, state, rows)
+	}
 	sums, touched := make([]float32, r.keys*r.rule.Pushed()), make([]uint32, r.keys)
 	var b batch.Block
-	for round := range r.perEpoch * r.job.Run.Epochs {
-		if round%r.perEpoch == 0 {
-			rows = linalg.Shuffle(slices.Clone(rows))
-		}
+	for round, some := range r.rounds(rows) {
 		clear(sums)
 		clear(touched)
-		some := part(rows, round%r.perEpoch, r.perEpoch)
 		for w := range workers {
 			r.block(&b, part(some, w, workers)).Round = int64(round)
 			contribution, loss := model.Learn(&b, r.pull(&b, state, r.rule.Pulled()))
@@ -125,6 +125,43 @@ func (r *run) fitRows(rows []batch.Row) []float32 {
 		r.rule.Combine(state, state, sums, touched, info, r.penalizedKeys())
 	}
 	return state[:r.keys]
+}
+
+// inPlaceLearner is a model that can take its local steps on the state itself.
+type inPlaceLearner interface {
+	TakeSteps(b *batch.Block, state []float32) (loss float64)
+}
+
+// stepInPlace is fitRows where a server would only add the changes of one worker to the state. With many classes, moving
+// these changes would take longer than the steps.
+func (r *run) stepInPlace(model inPlaceLearner, state []float32, rows []batch.Row) []float32 {
+	biases := state[r.keys-r.plan.Width : r.keys]
+	r.plan.Scaling.AddOffsets(biases)
+	offsets := slices.Clone(biases)
+	var b batch.Block
+	for round, some := range r.rounds(rows) {
+		b.Reset()
+		b.Append([]*batch.CSR{r.standardized}, some, uint32(len(r.columns)))
+		b.Round = int64(round)
+		model.TakeSteps(&b, state)
+	}
+	linalg.SubFrom(biases, offsets)
+	return state[:r.keys]
+}
+
+// rounds yields the number and the rows of each round. Each epoch has another order.
+func (r *run) rounds(rows []batch.Row) iter.Seq2[int, []batch.Row] {
+	return func(yield func(int, []batch.Row) bool) {
+		rows := slices.Clone(rows)
+		for round := range r.perEpoch * r.job.Run.Epochs {
+			if round%r.perEpoch == 0 {
+				linalg.Shuffle(rows)
+			}
+			if !yield(round, part(rows, round%r.perEpoch, r.perEpoch)) {
+				return
+			}
+		}
+	}
 }
 
 // touch counts a worker for each key of its block.

@@ -1,9 +1,13 @@
 // Package pilot tries the settings of a job on a sample of its rows, before the job trains. It serves linear models and
-// factorization machines whose job fixes the optimizer or the penalty, and so has no validation of its own.
+// factorization machines whose job fixes the optimizer or the penalty, and so has no validation of its own, and
+// softmax models that may be too large for a full-batch optimizer.
 //
 // The fits run in memory, with the job's own model and update rule, and are scored on rows that they have left out. They
 // choose the L2 strength and the learning rate, if the job leaves them unset. A linear model that adam fits to the same
 // rows shows what is attainable, and settings that fall clearly short of it get the warning poor_settings.
+//
+// These fits share the faults of the real trainer. So package selfcheck judges the trained model by a Newton fit of its
+// own, in package smallfit.
 //
 // node/agent calls Run on the trainer that has sampled the rows. The result depends only on the job and the sample.
 package pilot
@@ -12,6 +16,7 @@ import (
 	"context"
 
 	"parley/internal/job"
+	"parley/internal/numeric/objective"
 	"parley/internal/plan"
 	"parley/internal/plan/choice"
 	"parley/internal/rows/batch"
@@ -33,12 +38,24 @@ func Run(ctx context.Context, s *choice.Sample, raw *batch.CSR, found *plan.Samp
 	if partial {
 		j = h.LinearPart(j)
 	}
-	if j == nil || !needed(j, s) {
+	if j == nil || !possible(j, s) {
+		return nil
+	}
+	multiclass := !partial && j.Model.About().IsConvex() && j.Model.RowLoss().Labels == objective.Classes
+	if !multiclass && !fixesSettings(j) {
 		return nil
 	}
 	train := *s.Train
-	train.Statistics, train.Prepared = found.Statistics, found.Prepared
+	train.Statistics = found.Statistics
 	p := plan.New(j, &train)
+	var err error
+	if multiclass {
+		found.Prepared, err = cutClassRate(ctx, p, raw)
+		p.Train.Prepared = found.Prepared
+	}
+	if err != nil || !fixesSettings(j) {
+		return err
+	}
 	if err := choosePenalty(ctx, p, raw); err != nil {
 		return err
 	}
@@ -50,11 +67,10 @@ func Run(ctx context.Context, s *choice.Sample, raw *batch.CSR, found *plan.Samp
 	}
 	var own *fit
 	if !completed.Method().FullBatch() {
-		var err error
 		if own, err = newProblem(p, rows).train(ctx, 1); err != nil {
 			return err
 		}
-		if j.Auto != nil && j.Auto.Rate && found.Prepared == nil { // many classes have a pilot of their own
+		if j.Auto != nil && j.Auto.Rate && found.Prepared == nil { // cutClassRate has not chosen it
 			if own, err = chooseRate(ctx, own, found); err != nil {
 				return err
 			}
@@ -64,8 +80,8 @@ func Run(ctx context.Context, s *choice.Sample, raw *batch.CSR, found *plan.Samp
 	return c.check(ctx, own, found)
 }
 
-// needed reports whether a job fixes settings that a pilot can try. A warm start depends on weights that it lacks.
-func needed(j *job.Job, s *choice.Sample) bool {
+// possible reports whether a pilot can fit the model of a job. A warm start depends on weights that it lacks.
+func possible(j *job.Job, s *choice.Sample) bool {
 	m := &j.Model
 	k := m.About()
 	switch {
@@ -78,5 +94,10 @@ func needed(j *job.Job, s *choice.Sample) bool {
 	case !s.SuitsLoss() || m.RowLoss().Labels.AreClasses() && s.Train.MoreLabels:
 		return false
 	}
-	return j.Auto == nil || j.Auto.Given || k.IsConvex() && !j.Auto.L2
+	return true
+}
+
+// fixesSettings reports whether a job sets its optimizer or its penalty, and so has no validation of its own.
+func fixesSettings(j *job.Job) bool {
+	return j.Auto == nil || j.Auto.Given || j.Model.About().IsConvex() && !j.Auto.L2
 }

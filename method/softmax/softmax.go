@@ -120,33 +120,46 @@ func (m *Model) Learn(b *batch.Block, state []float32) (contribution []float32, 
 		s.before = make([]float32, 0, len(state)+len(state)/16)
 	}
 	s.before = append(s.before[:0], state...)
-	weights := s.before
-	var step func(state []float32, n int, index []uint32, values, gradients []float32)
-	if m.step != nil {
-		weights, step = state[:n], m.step.StepRows
-		if scheduled, ok := m.step.(ScheduledStepper); ok {
-			step = scheduled.StepRowsIn(b.Round)
-		}
-	} else {
+	if m.step == nil {
 		clear(state)
+		// An SGD step with the rate -1 adds gradient·x exactly.
+		add := func(sums []float32, _ int, index []uint32, values, gradients []float32) {
+			linalg.ScatterRowsSGD(sums, index, values, gradients, -1)
+		}
+		return state, m.eachRow(s, b, s.before, state, add)
 	}
+	loss = m.takeSteps(s, b, state)
+	linalg.SubFrom(state, s.before)
+	return state, loss
+}
+
+// TakeSteps takes one local step for each row of a block, in place, and returns the progressive loss.
+func (m *Model) TakeSteps(b *batch.Block, state []float32) (loss float64) {
+	s := m.scratch.Get().(*scratch)
+	defer m.scratch.Put(s)
+	return m.takeSteps(s, b, state)
+}
+
+func (m *Model) takeSteps(s *scratch, b *batch.Block, state []float32) (loss float64) {
+	step := m.step.StepRows
+	if scheduled, ok := m.step.(ScheduledStepper); ok {
+		step = scheduled.StepRowsIn(b.Round)
+	}
+	return m.eachRow(s, b, state[:len(state)/m.step.Pulled()], state, step)
+}
+
+// eachRow has step apply the gradient of each row at the weights to the state, and returns the sum of the losses.
+func (m *Model) eachRow(s *scratch, b *batch.Block, weights, state []float32,
+	step func(state []float32, n int, index []uint32, values, gradients []float32)) (loss float64) {
 	for i, label := range b.Labels {
 		lo, hi := b.Offsets[i], b.Offsets[i+1]
 		index, values := b.Index[lo:hi], b.Values[lo:hi]
 		clear(s.margins)
 		linalg.AddRows(s.margins, index, values, weights)
 		loss += m.derive(s, label, batch.Weight(b.Weights, i))
-		if m.step != nil {
-			step(state, n, index, values, s.gradients)
-		} else {
-			// An SGD step with the rate -1 adds gradient·x exactly.
-			linalg.ScatterRowsSGD(state, index, values, s.gradients, -1)
-		}
+		step(state, len(weights), index, values, s.gradients)
 	}
-	if m.step != nil {
-		linalg.SubFrom(state, s.before)
-	}
-	return state, loss
+	return loss
 }
 
 // derive replaces a row's margins by its gradient, and returns its loss. Both are weighted.

@@ -60,7 +60,7 @@ func adagrad(j *job.Job, open *job.AutoSettings, x *Problem, p *plan.Plan) (all 
 	if open.Rate {
 		chosen := x.chooseRate(j, p.Train)
 		for range rateCuts(p) {
-			j.Optimizer.Rate *= rateCut
+			j.Optimizer.Rate *= RateCut
 			chosen = []Decision{{"optimizer.rate", j.Optimizer.Rate, "larger steps overfit a sample of the rows"}}
 		}
 		all = append(all, chosen...)

@@ -27,7 +27,32 @@ const (
 	maxClassBatch, maxBatchWork, minClassRounds = 1 << 16, 1 << 30, 8
 	// A batch may have a quarter of the model's parameters, clamped to these bounds. Each takes about 40 bytes.
 	minBatchKeys, maxBatchKeys = 7 << 23, 1 << 27
+	// RateCut is the factor by which a pilot may lower the learning rate, several times over.
+	RateCut = 0.6
 )
+
+// ClassTrial returns the optimizer and the epochs that a pilot should try for a multiclass model that may get
+// adagrad for its size. The default rate suits classes that the features nearly determine, and would memorize noisy
+// labels. The epochs are 0 for a job that needs no such pilot.
+func ClassTrial(p *plan.Plan) (_ job.Optimizer, epochs int) {
+	j, x := *p.Job, NewProblem(p)
+	if j.Auto == nil || j.Auto.Given && !(j.Auto.Rate && j.Optimizer.Kind == "adagrad") || !x.Sparse() || p.Width <= 2 ||
+		int64(p.Bias())*pathKeyBytes <= x.pathLimit(&j) {
+		return job.Optimizer{}, 0
+	}
+	j.Optimizer = job.Optimizer{Kind: "adagrad", Rate: j.Optimizer.Rate}
+	j.Run.Epochs = minClassEpochs
+	x.chooseRate(&j, p.Train)
+	return j.Optimizer, minClassEpochs
+}
+
+// rateCuts returns how often that pilot has lowered the rate, or -1 if it has not run.
+func rateCuts(p *plan.Plan) int {
+	if len(p.Train.Prepared) != 1 {
+		return -1
+	}
+	return int(p.Train.Prepared[0])
+}
 
 // pathLimit returns the bytes up to which quasi_newton trains a job whose labels have little noise. Adagrad is tuned
 // for one worker of plain softmax, and a job with its own penalty expects the optimum.

@@ -1,14 +1,12 @@
 package choice
 
 import (
-	"math/rand/v2"
 	"strings"
 	"testing"
 
 	"parley/internal/job"
 	"parley/internal/plan"
 	"parley/internal/plan/scaling"
-	"parley/internal/rows/batch"
 )
 
 // classPlan returns the plan of softmax on documents.
@@ -53,28 +51,16 @@ func TestManyClasses(t *testing.T) {
 	}
 }
 
-// TestClassPilot: noisy labels keep quasi_newton while it is affordable, and get a lower learning rate beyond.
-func TestClassPilot(t *testing.T) {
+// Noisy labels keep quasi_newton while it is affordable, and get a lower learning rate beyond.
+func TestCutsOfTheRate(t *testing.T) {
 	for _, c := range []struct {
-		noise   float64
+		cuts    byte
 		columns int64
 		want    string
 		lowered bool
-	}{{0, 100_000, "adagrad", false}, {0.6, 100_000, "quasi_newton", true}, {0.6, 1_000_000, "adagrad", true}} {
-		const classes, rows = 30, 3000
-		p, r := classPlan(t, rows, c.columns, 2, classes, ""), rand.New(rand.NewPCG(1, 2))
-		csr := &batch.CSR{Offsets: []uint32{0}}
-		for i := range uint32(rows) {
-			class := i % classes
-			csr.Columns = append(csr.Columns, 10*class+r.Uint32N(10), 1000+r.Uint32N(1000))
-			if r.Float64() < c.noise {
-				class = r.Uint32N(classes)
-			}
-			csr.Values, csr.Labels = append(csr.Values, 0.7, 0.7), append(csr.Labels, float32(class))
-			csr.Offsets = append(csr.Offsets, 2*i+2)
-		}
-		drawn := &scaling.Sample{Rows: csr, Columns: c.columns, Labels: p.Train.LabelValues()}
-		p.Train.Prepared = (&Sample{Sample: drawn, Job: p.Job, Train: p.Train}).ClassPilot(p.Train.Statistics)
+	}{{0, 100_000, "adagrad", false}, {2, 100_000, "quasi_newton", true}, {2, 1_000_000, "adagrad", true}} {
+		p := classPlan(t, 3000, c.columns, 2, 30, "")
+		p.Train.Prepared = []byte{c.cuts}
 		if j, _ := Of(nil, p); j.Optimizer.Kind != c.want || (j.Optimizer.Rate < 10) != c.lowered {
 			t.Errorf("%+v: %s at the rate %g", c, j.Optimizer.Kind, j.Optimizer.Rate)
 		}
