@@ -1,6 +1,10 @@
 package survey
 
 import (
+	"slices"
+	"strings"
+	"sync"
+
 	"parley/internal/diagnostics/related"
 	"parley/internal/feature/profile"
 	"parley/internal/parse/cell"
@@ -92,3 +96,47 @@ type ValueCount struct {
 
 // infinities returns the number of infinite cells. Features accept them, but labels and weights do not.
 func (c *Column) infinities() int64 { return c.infinite[0] + c.infinite[1] }
+
+// Type is the inferred type of a column.
+type Type string
+
+// The types of columns.
+const (
+	Integer  Type = "integer"
+	Number   Type = "number"
+	Time     Type = "time"
+	Boolean  Type = "boolean"
+	Category Type = "category"
+	Text     Type = "text"   // documents
+	ID       Type = "id"     // nearly all values are unique
+	Empty    Type = "empty"  // no value at all
+	Vector   Type = "vector" // only in the result of Survey.WithWholeVectors
+	Unread   Type = "unread" // structs and other types that are not read
+)
+
+// fewRows is the number of values that it takes to recognize an id.
+const fewRows = coltype.MinValues
+
+// setSample sets the sampled cells. c.sampledValues then returns up to a few thousand distinct ones from all over the
+// sampled rows, sorted. It finds them once, although each variant of a draft asks for them.
+func (c *Column) setSample(sample profile.Cells) {
+	cells := sample.Texts
+	c.sample = sample
+	c.sampledValues = sync.OnceValue(func() (values []string) {
+		const most = 4000
+		for row := 0; row < len(cells); row += 1 + len(cells)/most {
+			text := cells[row]
+			if end := strings.LastIndexAny(text, "|,;"); len(text) == profile.KeptBytes && end > 0 {
+				text = text[:end] // the sample has cut its last item
+			}
+			if text != "" {
+				values = append(values, text)
+			}
+		}
+		slices.Sort(values)
+		return slices.Compact(values)
+	})
+}
+
+// isList reports whether the values of a column are lists such as wifi|pool.
+func (c *Column) isList() bool { return c.hasTags || coltype.ListExample(c.sampledValues()) != "" }

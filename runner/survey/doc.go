@@ -17,21 +17,19 @@
 // # Profiling
 //
 // survey.go opens the data, tablereader.go reads the rows of a table, and excerpt.go limits how many. columnprofile.go
-// turns the profile of a column into the Column of column.go, with type.go for its type, and stats.go and histogram.go
-// for its distribution. sparse.go profiles sparse rows, and vectors.go marks the columns that were lists. label.go
-// guesses the label, classes.go tells its classes apart, and leak.go finds columns that give it away. quantities.go and
-// ids.go tell quantities, row numbers and useful ids apart. print.go and page.go render a Survey, with the formats of
-// humanize.go.
+// turns the profile of a column into the Column of column.go, with stats.go and histogram.go for its distribution.
+// sparse.go profiles sparse rows, and vectors.go marks the columns that were lists. label.go guesses the label and finds
+// columns that give it away, and classes.go tells its classes apart. quantities.go and ids.go tell quantities, row
+// numbers and useful ids apart. print.go and page.go render a Survey, with the formats of humanize.go.
 //
 // # Drafting
 //
 // Survey.Draft (draft.go) drafts a job for review, and Survey.DraftFor (request.go) one that package runner trains at
 // once. Both fill in a jobDraft, which holds the decisions:
 //
-//   - The roles of the columns: roles.go. draftfeature.go makes a feature of each column, and
-//     draftread.go samples its notation.
-//   - The task: task.go decides between classes and quantities. events.go recognizes a log of events,
-//     for a recommender. decomposition.go and rank.go draft a job without labels. A modelCheck (modelcheck.go, glm.go)
+//   - The roles of the columns: roles.go. draftfeature.go makes a feature of each column.
+//   - The task: classes.go decides between classes and quantities. events.go recognizes a log of events,
+//     for a recommender. decomposition.go and rank.go draft a job without labels. A modelCheck (modelcheck.go)
 //     fits small models to choose the loss and the transforms of numbers.
 //   - The validation split: validation.go, from the groups and the drift of groups.go, the copied rows of copies.go,
 //     and the test data of testset.go.
