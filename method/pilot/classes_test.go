@@ -14,8 +14,8 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// documents returns a default softmax job on documents of two terms, of which one tells the class. A share of the labels
-// is drawn at random, and class 0 is the most frequent.
+// documents returns a default softmax job on documents of two terms, of which one tells the class. A share of the
+// labels is drawn at random, and class 0 is the most frequent.
 func documents(t *testing.T, classes uint32, columns int64, noise float64) *choice.Sample {
 	t.Helper()
 	const file = "{data: {train: a.csv, label: y, text: {field: a}}, model: softmax, output: out}"

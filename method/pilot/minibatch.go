@@ -132,8 +132,8 @@ type inPlaceLearner interface {
 	TakeSteps(b *batch.Block, state []float32) (loss float64)
 }
 
-// stepInPlace is fitRows where a server would only add the changes of one worker to the state. With many classes, moving
-// these changes would take longer than the steps.
+// stepInPlace is fitRows where a server would only add the changes of one worker to the state. With many classes,
+// moving these changes would take longer than the steps.
 func (r *run) stepInPlace(model inPlaceLearner, state []float32, rows []batch.Row) []float32 {
 	biases := state[r.keys-r.plan.Width : r.keys]
 	r.plan.Scaling.AddOffsets(biases)

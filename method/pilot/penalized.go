@@ -35,7 +35,7 @@ func (f *fit) penalized(m *job.Model) *fit {
 	}
 	var weights [][]float32
 	for k, part := range x.parts {
-		weights = append(weights, s.solve(part.whole, f.weights[k], m.L1 != 0))
+		weights = append(weights, s.solve(part.whole(), f.weights[k], m.L1 != 0))
 	}
 	return x.validate(weights)
 }

@@ -24,7 +24,8 @@ const (
 // rows. Such a job has no passes for a search of its own.
 func choosePenalty(ctx context.Context, p *plan.Plan, raw *batch.CSR) error {
 	candidates, stats := precisions(p), p.Train.Statistics
-	epochs := min(p.Job.Run.Epochs, searchWork/max(1, len(raw.Values)*p.Width))
+	epochWork := max(1, len(raw.Values)*p.Width)
+	epochs := min(p.Job.Run.Epochs, searchWork/epochWork)
 	if candidates == nil || epochs < 2 || stats.Used*int64(p.Width) > choice.MaxPenalizedKeys {
 		return nil
 	}
@@ -33,7 +34,8 @@ func choosePenalty(ctx context.Context, p *plan.Plan, raw *batch.CSR) error {
 		// The job's own rate is chosen later. Small steps would stop early, and so make a weak penalty look safe.
 		optimizer = job.Optimizer{Kind: "adagrad", Rate: rateStep * job.AdaptiveRate}
 	}
-	rows := subsampleOf(p, raw, randomOrder(raw), searchWork/(epochs*p.Width)*raw.Rows()/max(1, len(raw.Values)))
+	affordableFits := searchWork / (epochs * epochWork)
+	rows := subsampleOf(p, raw, randomOrder(raw), affordableFits*raw.Rows())
 	if rows == nil {
 		return nil
 	}

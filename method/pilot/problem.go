@@ -3,6 +3,7 @@ package pilot
 import (
 	"math"
 	"slices"
+	"sync"
 
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
@@ -35,7 +36,7 @@ type problem struct {
 // fold has the rows of one fit.
 type fold struct {
 	train      []batch.Row
-	whole      *batch.Block // of all rows of train
+	whole      func() *batch.Block // returns that of all rows of train, which only some fits need
 	validation []*batch.Block
 }
 
@@ -57,7 +58,8 @@ func newProblem(p *plan.Plan, rows *subsample) *problem {
 	x.keys, x.gradient = (len(x.columns)+1)*p.Width, x.learner(nil)
 	for k := range rows.folds {
 		train, validation := rows.split(k)
-		f := fold{train: train, whole: x.block(new(batch.Block), train)}
+		f := fold{train: train}
+		f.whole = sync.OnceValue(func() *batch.Block { return x.block(new(batch.Block), train) })
 		for group := range slices.Chunk(validation, (len(validation)+validationGroups-1)/validationGroups) {
 			f.validation = append(f.validation, x.block(new(batch.Block), group))
 		}
@@ -154,7 +156,7 @@ func (x *problem) nullLosses() losses {
 
 // trainingLoss returns the mean loss of the first fold's model on its own rows.
 func (f *fit) trainingLoss() float64 {
-	return f.problem.meanLoss(f.problem.parts[0].whole, f.weights[0])
+	return f.problem.meanLoss(f.problem.parts[0].whole(), f.weights[0])
 }
 
 // penaltyFactors returns the factor of each key, or nil if all are 1.
