@@ -26,11 +26,9 @@ import (
 	"parley/method/gbdt/boost"
 	"parley/method/irls"
 	"parley/method/lda/onlineem"
-	"parley/method/linear"
 	"parley/method/lsi/lanczos"
 	"parley/method/neural/mlp"
 	"parley/method/nmf/hals"
-	"parley/method/softmax"
 	"parley/ps"
 	"parley/trainer"
 )
@@ -81,9 +79,6 @@ func New(s Settings) (Method, error) { return constructors[s.Job.Method().Name](
 
 // hooks maps the name of a model kind to its hooks, if it has any.
 var hooks = map[string]kind.Hooks{
-	"logistic":  linear.Hooks{},
-	"linear":    linear.Hooks{},
-	"softmax":   softmax.Hooks{},
 	"fm":        fm.Hooks{},
 	"mlp":       mlp.Hooks{},
 	"wide_deep": mlp.Hooks{},

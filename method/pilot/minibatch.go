@@ -2,6 +2,7 @@ package pilot
 
 import (
 	"context"
+	"iter"
 	"math"
 	"slices"
 
@@ -26,8 +27,19 @@ type initializer interface {
 
 // train fits each fold by the job's mini-batch optimizer, with the learning rate multiplied by a factor.
 func (x *problem) train(ctx context.Context, rateFactor float64) (*fit, error) {
-	j, perEpoch := x.scaledJob()
+	j := *x.plan.Job
 	j.Optimizer.Rate *= rateFactor
+	f, err := x.trainJob(ctx, j)
+	if err != nil {
+		return nil, err
+	}
+	f.rateFactor = rateFactor
+	return f, nil
+}
+
+// trainJob fits each fold by a job that differs from that of the plan only in its learning rate or its penalty.
+func (x *problem) trainJob(ctx context.Context, variant job.Job) (*fit, error) {
+	j, perEpoch := x.scaledJob(variant)
 	penalty := x.plan.Scaling.Penalty(x.plan.Keys)
 	j.Model.L1 = penalty.L1(j.Model.L1)
 	m, err := method.New(method.Settings{Job: j, PerEpoch: param.Round(perEpoch)})
@@ -39,15 +51,25 @@ func (x *problem) train(ctx context.Context, rateFactor float64) (*fit, error) {
 	for _, part := range x.parts {
 		weights = append(weights, r.fitRows(part.train))
 	}
-	f := x.validate(weights)
-	f.rateFactor = rateFactor
-	return f, ctx.Err()
+	return x.validate(weights), ctx.Err()
+}
+
+// singleWorker returns a job in which one worker trains the model of a plan, in epochs of some rounds each.
+func singleWorker(p *plan.Plan, optimizer job.Optimizer, epochs, perEpoch int) *job.Job {
+	j := *p.Job
+	j.Optimizer = optimizer
+	j.Run.ResolvedRun = job.ResolvedRun{Rules: j.Run.Rules}
+	j.Run.Epochs = epochs
+	j.Run.Workers = 1
+	j.Run.Tolerance = 0
+	j.Run.Batch = int(p.TrainRows)/perEpoch + 1
+	return &j
 }
 
 // scaledJob returns the job whose steps on the subsample are like those of the real job on all rows, and the number of
 // rounds in its epochs.
-func (x *problem) scaledJob() (_ *job.Job, perEpoch int) {
-	j, rows := *x.plan.Job, len(x.parts[0].train)
+func (x *problem) scaledJob(j job.Job) (_ *job.Job, perEpoch int) {
+	rows := len(x.parts[0].train)
 	// A gradient is the same however its rows are divided, and the servers make up for more workers by momentum.
 	j.Run.Workers = min(j.Run.Workers, optim.PlainMeanWorkers)
 	if !j.TakesLocalSteps() {
@@ -80,15 +102,14 @@ func (r *run) fitRows(rows []batch.Row) []float32 {
 		h.Init(r.job, nil, param.Key(r.penalizedKeys()))(state[:r.keys], 0)
 	}
 	model, workers := r.learner(r.rule), r.job.Run.Workers
+	if m, ok := model.(inPlaceLearner); ok && workers == 1 && r.rule.Local() && r.rule.Lazy() {
+		return r.stepInPlace(m, state, rows)
+	}
 	sums, touched := make([]float32, r.keys*r.rule.Pushed()), make([]uint32, r.keys)
 	var b batch.Block
-	for round := range r.perEpoch * r.job.Run.Epochs {
-		if round%r.perEpoch == 0 {
-			rows = linalg.Shuffle(slices.Clone(rows))
-		}
+	for round, some := range r.rounds(rows) {
 		clear(sums)
 		clear(touched)
-		some := part(rows, round%r.perEpoch, r.perEpoch)
 		for w := range workers {
 			r.block(&b, part(some, w, workers)).Round = int64(round)
 			contribution, loss := model.Learn(&b, r.pull(&b, state, r.rule.Pulled()))
@@ -104,6 +125,43 @@ func (r *run) fitRows(rows []batch.Row) []float32 {
 		r.rule.Combine(state, state, sums, touched, info, r.penalizedKeys())
 	}
 	return state[:r.keys]
+}
+
+// inPlaceLearner is a model that can take its local steps on the state itself.
+type inPlaceLearner interface {
+	TakeSteps(b *batch.Block, state []float32) (loss float64)
+}
+
+// stepInPlace is fitRows where a server would only add the changes of one worker to the state. With many classes,
+// moving these changes would take longer than the steps.
+func (r *run) stepInPlace(model inPlaceLearner, state []float32, rows []batch.Row) []float32 {
+	biases := state[r.keys-r.plan.Width : r.keys]
+	r.plan.Scaling.AddOffsets(biases)
+	offsets := slices.Clone(biases)
+	var b batch.Block
+	for round, some := range r.rounds(rows) {
+		b.Reset()
+		b.Append([]*batch.CSR{r.standardized}, some, uint32(len(r.columns)))
+		b.Round = int64(round)
+		model.TakeSteps(&b, state)
+	}
+	linalg.SubFrom(biases, offsets)
+	return state[:r.keys]
+}
+
+// rounds yields the number and the rows of each round. Each epoch has another order.
+func (r *run) rounds(rows []batch.Row) iter.Seq2[int, []batch.Row] {
+	return func(yield func(int, []batch.Row) bool) {
+		rows := slices.Clone(rows)
+		for round := range r.perEpoch * r.job.Run.Epochs {
+			if round%r.perEpoch == 0 {
+				linalg.Shuffle(rows)
+			}
+			if !yield(round, part(rows, round%r.perEpoch, r.perEpoch)) {
+				return
+			}
+		}
+	}
 }
 
 // touch counts a worker for each key of its block.

@@ -3,6 +3,7 @@ package pilot
 import (
 	"math"
 	"slices"
+	"sync"
 
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
@@ -35,7 +36,7 @@ type problem struct {
 // fold has the rows of one fit.
 type fold struct {
 	train      []batch.Row
-	whole      *batch.Block // of all rows of train
+	whole      func() *batch.Block // returns that of all rows of train, which only some fits need
 	validation []*batch.Block
 }
 
@@ -57,7 +58,8 @@ func newProblem(p *plan.Plan, rows *subsample) *problem {
 	x.keys, x.gradient = (len(x.columns)+1)*p.Width, x.learner(nil)
 	for k := range rows.folds {
 		train, validation := rows.split(k)
-		f := fold{train: train, whole: x.block(new(batch.Block), train)}
+		f := fold{train: train}
+		f.whole = sync.OnceValue(func() *batch.Block { return x.block(new(batch.Block), train) })
 		for group := range slices.Chunk(validation, (len(validation)+validationGroups-1)/validationGroups) {
 			f.validation = append(f.validation, x.block(new(batch.Block), group))
 		}
@@ -154,7 +156,7 @@ func (x *problem) nullLosses() losses {
 
 // trainingLoss returns the mean loss of the first fold's model on its own rows.
 func (f *fit) trainingLoss() float64 {
-	return f.problem.meanLoss(f.problem.parts[0].whole, f.weights[0])
+	return f.problem.meanLoss(f.problem.parts[0].whole(), f.weights[0])
 }
 
 // penaltyFactors returns the factor of each key, or nil if all are 1.
@@ -169,3 +171,28 @@ func (x *problem) penaltyFactors(penalty *scaling.Penalty) (factors []float32) {
 
 // penalizedKeys returns the end of the regularized keys.
 func (x *problem) penalizedKeys() int { return x.keys - int(x.plan.Keys-x.plan.Penalized()) }
+
+// losses has the mean loss of each group of validation rows, in the label's units. All fits to a subsample have the
+// same groups, so their losses can be compared in pairs. A fit that has diverged has infinite losses.
+type losses []float64
+
+func (l losses) mean() float64 { return linalg.Sum(l) / float64(len(l)) }
+
+// standardError returns that of the difference between the two means.
+func (l losses) standardError(other losses) float64 {
+	mean, squares := other.mean()-l.mean(), 0.0
+	for i := range l {
+		d := other[i] - l[i] - mean
+		squares += float64(d * d)
+	}
+	return math.Sqrt(squares) / float64(len(l))
+}
+
+// below reports whether the mean is lower than the other one by more than so many standard errors. Every mean is below
+// an infinite one. A single group that explodes makes a difference of just over one standard error.
+func (l losses) below(other losses, errors float64) bool {
+	if math.IsInf(other.mean(), 1) {
+		return !math.IsInf(l.mean(), 1)
+	}
+	return other.mean()-l.mean() > errors*l.standardError(other)
+}
