@@ -81,7 +81,7 @@ var order = [][]string{
 	{"ps/psbench", "datashard/connector/feed", "coordinator/coordserver"},
 
 	// Model kinds and training methods, which join code for servers and for trainers.
-	{"method/linear", "method/softmax", "method/fm", "method/neural", "method/lsi", "method/lda", "method/nmf", "method/topic", "method/gbdt", "method/als"},
+	{"method/linear", "method/linear/penalty", "method/softmax", "method/fm", "method/neural", "method/lsi", "method/lda", "method/nmf", "method/topic", "method/gbdt", "method/als"},
 	{"method/custom", "method/neural/mlp", "method/gam/additive", "method/linear/newton", "method/fm/gibbs"},
 	{"method/models", "method/linear/lbfgs", "method/fm/stagewise"},
 	{"method/lsi/lanczos", "method/lda/onlineem", "method/nmf/hals", "method/irls", "method/linear/quasinewton", "method/gam", "method/gbdt/boost", "method/als/alstrain"},

@@ -18,8 +18,8 @@
 //   - glm.go has GLM, which chooses each pass and decides when to stop.
 //   - A Newton step comes from conjugate gradients (newton.go) or from the exact Hessian (exact.go). linesearch.go
 //     accepts or shortens it.
-//   - The L2 strength is chosen by cross-validating one fold after the other (crossvalidate.go), by cross-validating
-//     all folds in the same passes (foldsearch.go), or by an information criterion (criterion.go).
+//   - The L2 strength is chosen by an information criterion (criterion.go), or by package penalty. Its validation losses
+//     come from one fold after the other (crossvalidate.go), or from all folds in the same passes (foldsearch.go).
 //   - quantile.go narrows the smoothing of the pinball loss in stages.
 //   - stages.go lets another optimizer run a GLM several times.
 package newton

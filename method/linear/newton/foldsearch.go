@@ -19,8 +19,8 @@ import (
 // is the dispersion divided by the effective number of rows. The dispersion is the number by which a loss is divided
 // to give a negative log-likelihood: 1 for the logistic loss, and the variance of the residuals for the squared loss.
 //
-// The field level is the exponent of 10 in the strength, and so falls from 0. depth counts the recorded levels, and
-// path and heldOutLoss have the mean and the summed validation loss of each. fold() is above 0 until the search ends.
+// The field level is the exponent of 10 in the strength, and so falls from 0. searchLevel() is its negative, and so
+// the number of levels whose validation loss is recorded in search. fold() is above 0 until the search ends.
 
 // foldSearch is the optim.FullBatchOptimizer that cross-validates the L2 strength with the exact Hessian, and then
 // trains on all rows as a GLM. New chooses it, and one range has all its parameters (keys).
@@ -28,14 +28,19 @@ import (
 // The search follows the regularization path, whose levels each have a tenth of the strength before. The models of all
 // folds do so together, and a pass (param.FoldHessians) gives each a Newton step. It also gives the gradient of the
 // held-out rows, which predicts their loss after that step. So a level needs no pass at its optimum, and one that
-// hardly changes the models needs none at all. crossvalidate.go decides where the path ends, and which level is best.
+// hardly changes the models needs none at all. Package penalty decides where the path ends, and which level is best. It
+// gets the held-out rows of all folds as one fold.
 //
 // Until the search ends, SlotTrialPoint keeps the initial parameters, and the folds' models are changes of them.
 // Workers pull these from param.FoldSlot on, in slots that the final model does not need yet.
 type foldSearch struct {
 	*GLM          // the final model, which also has the search's level, damping and validation losses
-	models []*GLM // one per fold; heldOutLoss[0] and heldOutWeight of each are its held-out sums of the last pass
+	models []*GLM // one per fold
 }
+
+// heldOut returns the variables for the summed loss and the weight of a fold's held-out rows in the last pass. They are
+// those of the search of the fold's model, which has no other use, so that checkpoints store them.
+func (g *GLM) heldOut() (loss, weight *float64) { return &g.search.Totals[0], &g.search.Weight }
 
 // A slot is a vector with a float for each key. The search has the slots of a GLM up to its Hessian, then one for each
 // level, and then all slots of each fold's model.
@@ -48,12 +53,12 @@ const (
 	slotMeans = slotExact
 )
 
-// A level's validation loss is predicted instead of measured, and recordLevel accepts the prediction if its uncertainty
+// A level's validation loss is predicted instead of measured, and predictLoss trusts the prediction if its uncertainty
 // could not change which level is chosen. Otherwise the folds take another pass. So larger values of these constants
 // save passes, and risk choosing a worse level.
 const (
 	// trustedNats is an uncertainty that is always acceptable, in nats of log-likelihood over all held-out rows. It is
-	// a third of tieNats, within which levels count as equally good anyway.
+	// a third of the difference within which levels count as equally good anyway.
 	trustedNats = 0.1
 	// trustedShare is the acceptable uncertainty as a fraction of the level's difference from the best level so far. It
 	// is well below 1, so that the sign of this difference is reliable.
@@ -118,8 +123,9 @@ func (s *foldSearch) GatherFolds(sums []float32, scalars []float64) {
 	for k, m := range s.models {
 		own := sums[k*n*(n+2):]
 		x := scalars[2+4*k:]
-		m.heldOutLoss[0] = x[2]
-		m.heldOutWeight = x[3]
+		loss, weight := m.heldOut()
+		*loss = x[2]
+		*weight = x[3]
 		m.gatherExact(own, x[0], x[1])
 		copy(m.Slot(slotHeldOut), own[n+n*n:])
 	}
@@ -127,7 +133,7 @@ func (s *foldSearch) GatherFolds(sums []float32, scalars []float64) {
 	// any one fold. begun says that it is set.
 	if s.passes == 1 {
 		s.begun = true
-		s.initial = (s.loss + s.models[0].heldOutLoss[0]) / (s.weight + s.models[0].heldOutWeight)
+		s.initial = (s.loss + scalars[4]) / (s.weight + scalars[5])
 	}
 }
 
@@ -154,14 +160,16 @@ func (s *foldSearch) Move(totals []float64) {
 		// after a rejected step, and falls after an accepted one.
 		s.raiseDamping()
 	} else {
-		for visited := true; s.recordLevel(visited); visited = false {
-			// The search ends when only the third of the passes that is kept for the final model is left, or when the
-			// validation losses so far promise nothing from a weaker penalty.
-			if s.lowOnPasses() || !s.tryWeakerPenalty(s.path[:s.depth]) {
-				s.beginFinalModel()
+		for visited := true; ; visited = false {
+			loss, weight, trusted := s.predictLoss(visited)
+			if !trusted {
+				break
+			}
+			s.keepMeanModel()
+			if !s.descend(loss) {
+				s.beginFinalModel(weight)
 				return
 			}
-			s.level--
 			decrease = s.solveFolds(accepted)
 		}
 		s.predicted = -decrease
@@ -213,58 +221,59 @@ func (s *foldSearch) solveFolds(models []*GLM) (decrease float64) {
 	return decrease
 }
 
-// recordLevel predicts the validation loss after the folds' pending Newton steps, using the curvature of the training
-// rows in place of that of the held-out rows. If the prediction is accurate enough, it records it as the current
-// level's loss and returns true. visited is true if the last pass evaluated this level.
-func (s *foldSearch) recordLevel(visited bool) bool {
+// predictLoss predicts the mean validation loss after the folds' pending Newton steps, using the curvature of the
+// training rows in place of that of the held-out rows. It also returns the weight of those rows, and whether the
+// prediction is accurate enough. visited is true if the last pass evaluated this level.
+func (s *foldSearch) predictLoss(visited bool) (mean, weight float64, trusted bool) {
 	var (
 		loss       float64 // the predicted loss of the held-out rows of all folds
-		weight     float64 // the sample weight of these rows
-		decrease   float64 // the predicted decrease of the folds' objectives, scaled to that weight
+		decrease   float64 // the predicted decrease of the folds' objectives, scaled to the weight of these rows
 		change     float64 // the size of the first-order terms in loss; with decrease, it is the uncertainty
 		negligible float64 // the decrease below which the folds have converged
 	)
 	for _, m := range s.models {
 		step := m.Slot(slotStep)
-		w := m.heldOutWeight
+		heldOutLoss, heldOutWeight := m.heldOut()
+		w := *heldOutWeight
 		linear := linalg.Dot(linalg.Doubles(m.Slot(slotHeldOut)), linalg.Doubles(step))
 		// For a Newton step s, -predicted is s·H·s/2 with the Hessian of the objective. Without the penalty's part,
 		// that is the second-order term of the mean loss.
 		quadratic := -m.predicted - float64(m.Penalty()/2*linalg.SumSquares(step[:m.Penalized]))
-		loss += m.heldOutLoss[0] + linear + float64(w*quadratic)
+		loss += *heldOutLoss + linear + float64(w*quadratic)
 		weight += w
 		decrease -= float64(w * m.predicted)
 		change += math.Abs(linear)
 		negligible += float64(w * m.threshold())
 	}
-	mean := loss / max(weight, math.SmallestNonzeroFloat64)
+	mean = loss / max(weight, math.SmallestNonzeroFloat64)
 	// noise is one nat of log-likelihood in units of the mean loss, and weight turns that into units of the sum.
 	allowed := max(negligible, trustedNats*s.noise(mean)*weight)
-	if s.depth > 0 {
-		excess := loss - slices.Min(s.heldOutLoss[:s.depth]) // negative for a new best level
+	if level := s.searchLevel(); level > 0 {
+		excess := loss - float64(weight*slices.Min(s.search.Losses[:level])) // negative for a new best level
 		allowed = max(allowed, trustedShare*excess, min(-trustedShare*excess, bestShare*(float64(s.initial*weight)-loss)))
 	}
-	if converged := visited && decrease <= negligible; decrease+change > allowed && !converged && !s.lowOnPasses() {
-		return false
-	}
-	for _, m := range s.models {
-		linalg.AddTo(s.Slot(slotMeans+s.depth), m.Slot(optim.SlotTrialPoint))
-	}
-	linalg.Scale(s.Slot(slotMeans+s.depth), 1/float32(s.folds))
-	s.path[s.depth] = mean
-	s.heldOutLoss[s.depth] = loss
-	s.heldOutWeight = weight
-	s.depth++
-	return true
+	converged := visited && decrease <= negligible
+	return mean, weight, !(decrease+change > allowed) || converged || s.lowOnPasses()
 }
 
-// beginFinalModel ends the search. Training on all rows starts from the mean of the folds' models at the best level,
-// which is interpolated if that lies between two levels.
-func (s *foldSearch) beginFinalModel() {
-	// best is an index into the recorded levels, and may have a fraction.
-	best := s.bestLevel()
-	s.level = -best
-	s.foldsDone = s.folds // makes fold() return 0
+// keepMeanModel stores the mean of the folds' models at the current level.
+func (s *foldSearch) keepMeanModel() {
+	mean := s.Slot(slotMeans + s.searchLevel())
+	for _, m := range s.models {
+		linalg.AddTo(mean, m.Slot(optim.SlotTrialPoint))
+	}
+	linalg.Scale(mean, 1/float32(s.folds))
+}
+
+// beginFinalModel ends the search, whose held-out rows have the given weight. Training on all rows starts from the mean
+// of the folds' models at the best level, which is interpolated if that lies between two levels.
+func (s *foldSearch) beginFinalModel(weight float64) {
+	// Checkpoints of earlier releases have totals already, for the levels up to theirs.
+	clear(s.search.Totals)
+	s.search.Weight = 0
+	s.search.EndFold(s.searchLevel(), weight)
+	s.endSearch()
+	best := -s.level // an index into the recorded levels, which may have a fraction
 	// The final model's penalty pulls towards slotStart: the initial parameters with Prior, as in a warm start, and
 	// otherwise 0.
 	clear(s.Slot(slotStart))

@@ -6,6 +6,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/storage/record"
+	"parley/method/linear/penalty"
 	"parley/ps/optim"
 )
 
@@ -44,15 +45,17 @@ import (
 // It implements optim.FullBatchOptimizer for one range. After each pass over the rows, the range calls Gather with the
 // workers' sums, Sum for its share of the dot products, and Move with their totals over all ranges.
 type GLM struct {
-	newton                       // the vectors, the line search and the conjugate gradients
-	param.NewtonSettings         // what was derived from the data
-	folds                int     // the number of folds of the cross-validation; 0 for none
-	maxPasses            int     // the job's limit on passes
-	dispersion           float64 // the current estimate, used by noise; recomputed, so not checkpointed
+	newton                               // the vectors, the line search and the conjugate gradients
+	param.NewtonSettings                 // what was derived from the data
+	folds                int             // the number of folds of the cross-validation; 0 for none
+	maxPasses            int             // the job's limit on passes
+	dispersion           float64         // the current estimate, used by noise; recomputed, so not checkpointed
+	search               *penalty.Search // the validation losses of the cross-validation; checkpoints store them
 	glmState
 }
 
-// glmState is what checkpoints store of a GLM besides its vectors and its newtonState. It is the same on all ranges.
+// glmState is what checkpoints store of a GLM besides its vectors, its newtonState and its search. It is the same on
+// all ranges.
 type glmState struct {
 	passes         int     // the number of passes so far
 	begun          bool    // newtonState.initial is set
@@ -61,13 +64,7 @@ type glmState struct {
 	selections     int     // how often the criterion has chosen a penalty
 	smoothingStage int     // how often the corner of the pinball loss has been narrowed (quantile.go)
 	damping        float64 // the damping that workers add to the next Hessian (exact.go)
-
-	// These are for the cross-validation.
-	foldsDone     int                      // the number of completed folds
-	heldOutWeight float64                  // the sample weight of their held-out rows
-	depth         int                      // the number of levels that any fold has reached
-	path          [param.MaxLevels]float64 // the mean loss of the current fold at each level
-	heldOutLoss   [param.MaxLevels]float64 // the summed loss of the completed folds at each level
+	foldsDone      int     // the number of folds that the cross-validation has completed
 }
 
 // NewGLM returns the optimizer of a range with the given number of keys. The settings must have a Solver.
@@ -83,6 +80,7 @@ func NewGLM(s Settings, keys int) *GLM {
 		g.hessianKeys = keys
 	}
 	g.damping = g.Barrier
+	g.search = g.newSearch()
 	return g
 }
 
@@ -95,7 +93,7 @@ func (g *GLM) Shape() optim.Shape {
 // Memory returns the state besides the vectors, which a checkpoint stores.
 func (g *GLM) Memory() record.Fields {
 	fields := record.Fields{g.newton.Memory(), &g.passes, &g.begun, &g.level, &g.firstResidual, &g.selections,
-		&g.foldsDone, &g.heldOutWeight, &g.depth, g.path[:], g.heldOutLoss[:]}
+		g.searchFields()}
 	if g.Smoothing > 0 {
 		fields = append(fields, &g.smoothingStage)
 	}

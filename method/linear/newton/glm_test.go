@@ -256,11 +256,3 @@ func TestSolveWithNegativeCurvature(t *testing.T) {
 		t.Errorf("the step is %v", g.Slot(slotStep))
 	}
 }
-
-func TestBestLevelOfANegativePrediction(t *testing.T) {
-	g := NewGLM(Settings{Solver: &param.NewtonSettings{Rows: 100, MinLevels: 4}}, 1)
-	g.depth, g.heldOutWeight = copy(g.heldOutLoss[:], []float64{40, 4, 0.1, -0.01}), 100
-	if level := g.bestLevel(); level != 3 {
-		t.Errorf("level %v", level)
-	}
-}

@@ -1,7 +1,7 @@
 // Package quasinewton is the default training method for linear models that are too large for the exact Hessian. It is
 // a preconditioned L-BFGS that follows the regularization path, from strong L2 penalties to weak ones, and chooses the
 // L2 strength by validation on the way (docs/adr/0046-quasi-newton.md). The two-loop recursion and the line search are
-// those of package lbfgs.
+// those of package lbfgs, and package penalty judges the validation losses.
 //
 // An epoch is one pass over the rows, followed by four rounds in which the parameter ranges compute the next search
 // direction. Ranges do not talk to each other. To sum over all parameters, each range attaches its partial sums to the
@@ -41,5 +41,5 @@
 //   - recursion.go computes the search direction. preconditioner.go centers and scales it, and head.go solves for the
 //     head columns.
 //   - orthant.go adapts the gradient and the step to an L1 penalty.
-//   - path.go decides when the final fit has converged, and search.go chooses the L2 strength before it.
+//   - path.go decides when the final fit has converged, and search.go when a level of the search has.
 package quasinewton

@@ -7,6 +7,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/storage/record"
 	"parley/method/linear/lbfgs"
+	"parley/method/linear/penalty"
 	"parley/ps/optim"
 )
 
@@ -48,31 +49,24 @@ type path struct {
 	decreases  [maxWindow]float64 // what the most recent steps decreased the objective by, latest first
 
 	// The rest is the state of the search.
-	validation       float64   // the mean validation loss at the accepted point
-	lossBefore       float64   // the mean training loss at the end of the previous level
-	validationBefore float64   // the mean validation loss at that time
-	levelLosses      []float64 // the mean validation loss at each level of this fold
-	totalLosses      []float64 // for each level, the weighted validation loss summed over the completed folds
-	totalWeight      float64   // the total weight of those folds' validation rows
+	validation       float64         // the mean validation loss at the accepted point
+	lossBefore       float64         // the mean training loss at the end of the previous level
+	validationBefore float64         // the mean validation loss at that time
+	levels           *penalty.Search // the validation losses at the end of each level
 }
 
 // newPath returns a path at level 0 of the first fold, or of the final fit if there is no search. m.folds is the number
 // of validation folds, and 0 without a search.
 func newPath(m *Method) *path {
-	n := len(m.Strengths)
-	return &path{
-		Method:      m,
-		task:        task{fold: min(1, m.folds)},
-		levelLosses: make([]float64, n),
-		totalLosses: make([]float64, n),
-	}
+	levels := penalty.Path{Strengths: m.Strengths, Usual: m.Usual, Rough: true}
+	return &path{Method: m, task: task{fold: min(1, m.folds)}, levels: penalty.NewSearch(levels, m.NewtonSettings)}
 }
 
 // fields lists the state in the order in which checkpoints store it.
 func (p *path) fields() record.Fields {
 	return record.Fields{p.task.fields(), &p.passes, &p.level, &p.chosen, &p.stalls,
 		&p.objective, &p.gain, &p.steps, p.decreases[:], &p.decrement, &p.dispersion,
-		&p.validation, &p.lossBefore, &p.validationBefore, p.levelLosses, p.totalLosses, &p.totalWeight}
+		&p.validation, &p.lossBefore, &p.validationBefore, p.levels.Losses, p.levels.Totals, &p.levels.Weight}
 }
 
 // strength returns the L2 strength that the path currently adds to the job's own penalties.

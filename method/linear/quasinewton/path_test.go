@@ -163,7 +163,7 @@ func TestFinalFitDescendsThePath(t *testing.T) {
 func TestInterpolatingModelStartsOver(t *testing.T) {
 	for objective, want := range map[float64]action{0.21: reevaluate, 0.19: startOver} {
 		p := testPath(1)
-		p.levelLosses[0], p.validation, p.objective = 0.7, 0.6, objective
+		p.levels.Losses[0], p.validation, p.objective = 0.7, 0.6, objective
 		if got := p.endSearch(passOf(objective, 0.6)); got != want {
 			t.Errorf("with the objective %g the action is %d, want %d", objective, got, want)
 		}

@@ -2,14 +2,15 @@ package quasinewton
 
 import (
 	"math"
-	"slices"
 
 	"parley/internal/linalg"
+	"parley/method/linear/penalty"
 )
 
-// This file chooses the L2 strength by validation. path.advance calls search for each accepted point while a fold of the
-// rows is held out. The search tries a sequence of decreasing strengths, called levels, in each fold, and then starts
-// the final fit with the best one. Its thresholds trade passes against how well the strength is chosen.
+// This file takes the solver through the search for the L2 strength. path.advance calls search for each accepted point
+// while a fold of the rows is held out. The search tries a sequence of decreasing strengths, called levels, in each
+// fold, and then starts the final fit with the best one. Package penalty decides which levels are tried, and which is
+// best. This file decides when a level's validation loss is known well enough, which is long before its fit converges.
 //
 // A step is an accepted step of L-BFGS, and p.steps counts those at the current level. p.decreases has what the last
 // ones lowered the objective by, latest first. The objective is the mean training loss plus the penalties. The path's
@@ -17,14 +18,12 @@ import (
 // start. Level 0 is so strong that the fit stays at the prior. The result is an action: takeStep goes on, startOver
 // returns to the prior, and reevaluate repeats the pass at the same weights, for other rows.
 //
-//   - Strengths has the levels. Those up to the index Strong rarely overfit, and Usual is the index of a typical best
-//     one. Thorough says that the model is small enough for a longer search.
+//   - Strengths has the levels. Those up to the index Strong rarely overfit.
 //   - The dispersion is the factor between the loss and a negative log-likelihood, and so measures the noise of the
 //     labels. For the squared loss it is the residual variance, 2·loss. p.dispersion estimates it at the accepted point,
 //     as the sum of the rows' squared gradients divided by that of their second derivatives.
-//   - The null model has only biases, and NullLoss is its mean loss above that of a perfect model. Deviance is above 0
-//     for losses, such as those of counts, whose dispersion falls as the fit improves. Their values may have an unknown
-//     offset, so rules that use the size of the loss apply only if Deviance is 0.
+//   - Deviance is above 0 for losses, such as those of counts, whose dispersion falls as the fit improves. Their values
+//     may have an unknown offset, so rules that use the size of the loss apply only if Deviance is 0.
 //   - p.noise(loss) is the dispersion at that mean loss divided by Rows, the effective number of rows. That is one nat
 //     of log-likelihood in units of the mean loss.
 //   - p.scale(loss) is what tolerances are relative to: the decrease of the objective since the fit began, but at least
@@ -46,18 +45,6 @@ const (
 	// A fit converges fast if a step gains at most fastRatio of the one before. If the gains go on shrinking so, all
 	// further steps together gain at most a ninth of the last one.
 	fastRatio = 0.1
-	// A thorough search continues until the validation loss exceeds its minimum by steepRise times the null model's
-	// loss, since nearly collinear features may carry a signal that only a much weaker penalty lets through.
-	steepRise = 0.25
-	// The next level is not tried if its expected improvement of the validation loss is less than littleGain of the
-	// improvement so far, or of the remaining loss if that is smaller.
-	littleGain = 0.001
-	// Levels whose summed validation losses differ by less than tieNats nats of log-likelihood count as equally good, and
-	// the stronger penalty wins.
-	tieNats = 0.3
-	// Each level beyond PathSettings.Usual must also gain weakCost nats, because the loss of a category without positive
-	// labels keeps falling however weak the penalty gets.
-	weakCost = 0.25
 )
 
 // search decides the next action while the L2 strength is being chosen: another step at this level, the next level, the
@@ -71,23 +58,19 @@ func (p *path) search(pass *passSums) action {
 	if !finished {
 		return takeStep
 	}
-	// The level is finished. levelLosses has the mean validation loss of each level in this fold. lossBefore and
-	// validationBefore are the training and validation losses from which the next level's progress is measured.
-	p.levelLosses[p.level] = p.validation
+	// The level is finished. lossBefore and validationBefore are the training and validation losses from which the next
+	// level's progress is measured.
+	p.levels.Record(p.level, p.validation)
 	p.lossBefore = loss
 	p.validationBefore = p.validation
-	late := 3*p.passes > 2*p.maxPasses // the last third of the passes is reserved for the final fit
-	if !late && p.triesWeaker() {
+	late := penalty.IsLate(p.passes, p.maxPasses)
+	if !late && p.levels.TriesWeaker(p.level, p.noise(p.validation), p.scale(p.validation)) {
 		// enter moves to a level and resets its count of steps. The weights stay, so it starts from this level's fit.
 		p.enter(p.level + 1)
 		return takeStep
 	}
-	// The fold is finished. totalLosses sums each level's loss over the folds, weighted by their validation rows. Folds
-	// count from 1, and fold 0 is the final fit, which holds no rows out.
-	for level := range p.totalLosses { // levels that this fold did not reach get the loss of its last level
-		p.totalLosses[level] += float64(pass.validationWeight * p.levelLosses[min(level, p.level)])
-	}
-	p.totalWeight += pass.validationWeight
+	// The fold is finished. Folds count from 1, and fold 0 is the final fit, which holds no rows out.
+	p.levels.EndFold(p.level, pass.validationWeight)
 	if !late && p.fold < p.folds {
 		p.fold++
 		p.enter(0)
@@ -138,7 +121,7 @@ func (p *path) convergesFast() bool {
 }
 
 // overfitsAtOnce reports whether a job that saves passes may end a level after its first step, because that has raised
-// the validation loss. The rise could also be the fault of a poor step, and its size decides where bestStrength puts
+// the validation loss. The rise could also be the fault of a poor step, and its size decides where the search puts
 // the minimum. So the last step before this level must have gained little, and this one must have had about the right
 // length.
 func (p *path) overfitsAtOnce(pass *passSums) bool {
@@ -155,53 +138,16 @@ func (p *path) overfitsAtOnce(pass *passSums) bool {
 	return gainedLittle && math.Abs(share-0.5) <= mostLengthError/2
 }
 
-// triesWeaker reports whether the next level, with a weaker penalty, is worth its passes.
-func (p *path) triesWeaker() bool {
-	switch {
-	case p.level+1 == len(p.Strengths):
-		return false
-	// Always reach Usual, and go one level past the best one of the earlier folds.
-	case p.level < p.Usual || p.level <= bestLevel(p.totalLosses):
-		return true
-	// Usual assumes the dispersion of the null model. If the fit's is much lower, the penalty is still strong: it
-	// equals a Gaussian prior whose variance, dispersion/(Rows·strength), is below 0.01.
-	case p.Deviance > 0 && p.Rows*p.strength() > 100*p.dispersion:
-		return true
-	}
-	least := slices.Min(p.levelLosses[1 : p.level+1])
-	if p.Thorough {
-		return p.validation-least <= steepRise*p.NullLoss
-	}
-	gain := p.levelLosses[p.level-1] - p.validation
-	if before := p.levelLosses[max(0, p.level-2)] - p.levelLosses[p.level-1]; 0 < gain && gain < before {
-		gain *= gain / before // extrapolate the shrinking gains geometrically to the next level
-	}
-	// whole is the improvement that the next level's is compared with: see littleGain.
-	whole := min(max(p.levelLosses[0], p.levelLosses[1])-least, p.scale(p.validation))
-	if p.Deviance == 0 {
-		whole = min(whole, p.validation)
-	}
-	return gain > littleGain*whole
-}
-
-// bestLevel returns the level with the lowest loss. Level 0 stands for the prior, whose biases were computed with the
-// validation rows included. To offset that advantage, it wins only if level 1 is the best of the other levels.
-func bestLevel(losses []float64) int {
-	if best := 1 + slices.Index(losses[1:], slices.Min(losses[1:])); best > 1 || losses[1] < losses[0] {
-		return best
-	}
-	return 0
-}
-
 // endSearch starts the final fit.
 func (p *path) endSearch(pass *passSums) action {
-	p.chosen = p.bestStrength()
+	level, shift := p.levels.Best(p.noise)
+	p.chosen = p.Strengths[level] * linalg.Exp(shift)
 	p.fold = 0
 	// The final fit normally continues from the current weights. It restarts if they nearly interpolate the training
 	// rows (the validation loss is over 3 times the objective) or predict worse than the prior, since either is a bad
 	// start for fitting additional rows.
 	interpolates := p.Deviance == 0 && p.validation > 3*p.objective
-	if interpolates || !(p.validation+pass.clipped/pass.validationWeight <= p.levelLosses[0]) {
+	if interpolates || !(p.validation+pass.clipped/pass.validationWeight <= p.levels.Losses[0]) {
 		// The final fit then descends through the levels again, until it reaches the chosen strength.
 		p.enter(1)
 		return startOver
@@ -209,34 +155,4 @@ func (p *path) endSearch(pass *passSums) action {
 	// At a level past the last one, the strength is p.chosen.
 	p.enter(len(p.Strengths))
 	return reevaluate
-}
-
-// bestStrength returns the strongest L2 penalty whose validation loss ties with the lowest. If its level is a local
-// minimum, the strength is refined by a parabola through that level and its two neighbors.
-func (p *path) bestStrength() float64 {
-	if p.totalWeight == 0 { // the folds had no validation rows
-		return p.Strengths[p.Usual]
-	}
-	totals := slices.Clone(p.totalLosses)
-	// nat is one nat of log-likelihood in the unit of totals.
-	nat := float64(p.noise(slices.Min(totals)/p.totalWeight) * p.totalWeight)
-	for level := range totals {
-		totals[level] += float64(weakCost * nat * float64(max(0, level-p.Usual)))
-	}
-	best := bestLevel(totals)
-	good := totals[best] + float64(tieNats*nat) // the highest loss that ties with the lowest
-	for best > 0 && totals[best-1] <= good && totals[best-1] >= totals[best] {
-		best--
-	}
-	strength := p.Strengths[best]
-	if best == 0 || best+1 == len(totals) ||
-		p.totalLosses[best+1] == p.totalLosses[best] || totals[best-1] <= totals[best] {
-		return strength
-	}
-	// A parabola's slope is linear, and halfway between two points it equals that of their chord. So the minimum is
-	// where the interpolation of the two chords' slopes, over the logarithm of the strength, is 0.
-	up, down := linalg.Log(p.Strengths[best-1]/strength), linalg.Log(p.Strengths[best+1]/strength)
-	above := (totals[best-1] - totals[best]) / up
-	below := min(0, (totals[best+1]-totals[best])/down)
-	return strength * linalg.Exp((up+float64((down-up)*(above/(above-below))))/2)
 }
