@@ -1,8 +1,6 @@
 package linear
 
 import (
-	"sync"
-
 	"parley/internal/linalg"
 	"parley/internal/linalg/gram"
 	"parley/internal/numeric/objective"
@@ -58,38 +56,15 @@ func (m *Model) accumulate(rows *batch.CSR, keep func(i int) bool, weights []flo
 	return n, loss
 }
 
-// derivedRows has the derivatives of some rows, which are few enough to stay in the processor's cache.
-type derivedRows struct {
-	rows                                 [derivedAtOnce]int
-	labels                               [derivedAtOnce]float32
-	margins, losses, gradients, hessians [derivedAtOnce]float64
-}
-
-const derivedAtOnce = 64
-
-var derivedPool = sync.Pool{New: func() any { return new(derivedRows) }}
-
 // eachDerived calls visit with each kept row in order: its margin, and its weighted loss with the first and the second
 // derivative. It derives several rows at once, since the exponential function and the logarithm then take a tenth of
 // the time.
 func (m *Model) eachDerived(rows *batch.CSR, keep func(i int) bool, weights []float32,
 	visit func(i int, margin, loss, gradient, hessian float64)) {
-	r := derivedPool.Get().(*derivedRows)
-	defer derivedPool.Put(r)
-	for next := 0; next < rows.Rows(); {
-		n := 0
-		for ; n < derivedAtOnce && next < rows.Rows(); next++ {
-			if keep(next) {
-				r.rows[n] = next
-				r.labels[n] = rows.Labels[next]
-				n++
-			}
-		}
-		for first, end := 0, 1; end <= n; end++ { // each run of consecutive rows
-			if end == n || r.rows[end] != r.rows[end-1]+1 {
-				setMargins(r.margins[first:end], rows, r.rows[first], weights)
-				first = end
-			}
+	eachGroup(rows, keep, weights, func(r *rowGroup) {
+		n := r.size
+		for k, i := range r.rows[:n] {
+			r.labels[k] = rows.Labels[i]
 		}
 		r.gradients = r.margins
 		objective.DeriveAll(m.smooth, r.losses[:n], r.gradients[:n], r.hessians[:n], r.labels[:n])
@@ -99,7 +74,7 @@ func (m *Model) eachDerived(rows *batch.CSR, keep func(i int) bool, weights []fl
 			w := batch.Weight(rows.Weights, i)
 			visit(i, r.margins[k], float64(w*r.losses[k]), float64(w*r.gradients[k]), float64(w*r.hessians[k]))
 		}
-	}
+	})
 }
 
 // RowHessianSize returns 1: a row's Hessian is a single number, the weighted second derivative of its loss.

@@ -21,13 +21,12 @@ import (
 // Evaluate implements trainer.Model. Nonzeros in unknown columns are ignored, and counted.
 func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float32, into *metric.Summary) {
 	scored := objective.NewScored(rows.Rows())
-	for i := range rows.Labels {
-		if keep(i) {
-			margin, unknown := marginOf(rows, i, weights)
-			into.Unknown += int64(unknown)
-			scored.Add(rows, i, margin)
+	unknown := eachGroup(rows, keep, weights, func(r *rowGroup) {
+		for k, i := range r.rows[:r.size] {
+			scored.Add(rows, i, r.margins[k])
 		}
-	}
+	})
+	into.Unknown += int64(unknown)
 	m.loss.Observe(into, scored)
 }
 
@@ -49,19 +48,18 @@ func (m *Model) EvaluateBlockFrom(margins []float64, b *coded.Block, keep func(i
 	defer multipliers.Put(multiplier)
 	scored := objective.NewScored(b.Rows())
 	multiplier.AddMargins(margins, b.Fields, coded.Vector[float32]{Data: weights, Stride: 1})
-	for i, margin := range margins {
-		if keep(i) {
-			// rest also has the bias and the exposure, which AddMargins leaves out.
-			rest, _ := marginOf(&b.CSR, i, weights)
-			scored.Add(&b.CSR, i, margin+rest)
+	// The margins of the sparse rows also have the bias and the exposure, which AddMargins leaves out.
+	eachGroup(&b.CSR, keep, weights, func(r *rowGroup) {
+		for k, i := range r.rows[:r.size] {
+			scored.Add(&b.CSR, i, margins[i]+r.margins[k])
 		}
-	}
+	})
 	m.loss.Observe(into, scored)
 }
 
 // Predict appends the inverse link of each row's margin to dst.
 func (m *Model) Predict(dst []float32, rows *batch.CSR, weights []float32) []float32 {
-	var block [64]float64
+	var block [groupRows]float64
 	for first := 0; first < rows.Rows(); first += len(block) {
 		margins := block[:min(len(block), rows.Rows()-first)]
 		setMargins(margins, rows, first, weights)
@@ -70,11 +68,45 @@ func (m *Model) Predict(dst []float32, rows *batch.CSR, weights []float32) []flo
 	return dst
 }
 
-// marginOf is setMargins for row i.
-func marginOf(rows *batch.CSR, i int, weights []float32) (margin float64, unknown int) {
-	var one [1]float64
-	unknown = setMargins(one[:], rows, i, weights)
-	return one[0], unknown
+// groupRows is the most rows of a rowGroup, which are few enough to stay in the processor's cache.
+const groupRows = 64
+
+// rowGroup has the margins of some kept rows.
+type rowGroup struct {
+	size    int            // the number of rows
+	rows    [groupRows]int // their indexes, ascending
+	margins [groupRows]float64
+
+	// These are room for the rows' derivatives, which eachDerived computes.
+	labels                      [groupRows]float32
+	losses, gradients, hessians [groupRows]float64
+}
+
+var rowGroups = sync.Pool{New: func() any { return new(rowGroup) }}
+
+// eachGroup calls visit with all kept rows in order, a group at a time. It returns the number of their nonzeros in
+// columns that the model does not know.
+func eachGroup(rows *batch.CSR, keep func(i int) bool, weights []float32, visit func(r *rowGroup)) (unknown int) {
+	r := rowGroups.Get().(*rowGroup)
+	defer rowGroups.Put(r)
+	for next := 0; next < rows.Rows(); {
+		n := 0
+		for ; n < groupRows && next < rows.Rows(); next++ {
+			if keep(next) {
+				r.rows[n] = next
+				n++
+			}
+		}
+		for first, end := 0, 1; end <= n; end++ { // each run of consecutive rows
+			if end == n || r.rows[end] != r.rows[end-1]+1 {
+				unknown += setMargins(r.margins[first:end], rows, r.rows[first], weights)
+				first = end
+			}
+		}
+		r.size = n
+		visit(r)
+	}
+	return unknown
 }
 
 // setMargins sets dst to the margins of the rows from first on, including the logarithms of their exposures. It returns
