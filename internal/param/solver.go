@@ -94,6 +94,19 @@ const MaxLevels = 16
 // SmoothingAt returns the smoothing width of the pinball loss at a stage. Each stage divides it by four.
 func SmoothingAt(first float64, stage int) float64 { return first / float64(uint64(1)<<(2*stage)) }
 
+// Narrows reports whether another smoothing stage follows one that has converged to an objective. The stages end when
+// the width is at most a small share of both the objective and the first width. (The objective alone may be inflated by
+// outliers.) A narrower corner is closer to the true loss, but costs passes. Only exact steps can afford the smaller
+// share, since other solvers slow down as the width shrinks.
+func (s *NewtonSettings) Narrows(stage int, objective float64, exact bool) bool {
+	const lastStage = 10 // has a millionth of the first width, which is near the resolution of float32 parameters
+	share := 0.02
+	if exact {
+		share = 5e-4
+	}
+	return s.Smoothing > 0 && stage < lastStage && SmoothingAt(s.Smoothing, stage) > share*min(objective, s.Smoothing)
+}
+
 // ColumnRole says what inference does with a column that is a linear combination of others. Columns
 // are examined in the order of their roles, so those of later roles are left out first.
 type ColumnRole = byte

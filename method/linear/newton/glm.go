@@ -207,7 +207,7 @@ func (g *GLM) Move(totals []float64) {
 	if g.task == param.Over && g.fold() > 0 {
 		g.task = param.ValidationLoss
 	}
-	if g.task == param.Over && g.Smoothing > 0 {
+	if g.task == param.Over {
 		g.nextSmoothingStage()
 	}
 }

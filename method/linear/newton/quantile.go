@@ -16,20 +16,10 @@ import "parley/internal/param"
 // replaces |e| by s - w - w·ln((w + s)/(2w)), where s = √(e² + w²). The curvature, w/(2s·(w + s)), is then positive
 // everywhere, and is concentrated within about w of the corner.
 
-const (
-	// With Thorough, the stages end when the width is at most exactWidth of both the objective and the first width.
-	// (The objective alone may be inflated by outliers.) A narrower corner is closer to the true loss, but costs
-	// passes.
-	exactWidth = 5e-4
-	// iterativeWidth applies otherwise. It is larger, because conjugate gradients slow down as the width shrinks.
-	iterativeWidth = 0.02
-	// lastStage has a millionth of the first width, which is near the resolution of float32 parameters.
-	lastStage = 10
-	// A stage after the first has converged when the remaining decrease is at most stageTolerance times its width. The
-	// smoothing itself changes the loss in proportion to the width, so more accuracy would be wasted. The remaining
-	// decrease is that of the objective, as the next Newton step predicts it.
-	stageTolerance = 1e-3
-)
+// A stage after the first has converged when the remaining decrease is at most stageTolerance times its width. The
+// smoothing itself changes the loss in proportion to the width, so more accuracy would be wasted. The remaining decrease
+// is that of the objective, as the next Newton step predicts it.
+const stageTolerance = 1e-3
 
 // smoothingWidth returns the width of the corner in the current stage. Stages count from 0, and g.Smoothing is the
 // width of the first, so this is g.Smoothing / 4^stage.
@@ -39,11 +29,7 @@ func (g *GLM) smoothingWidth() float64 { return param.SmoothingAt(g.Smoothing, g
 // minimization from the current weights. Using up the selections keeps the information criterion (criterion.go) from
 // choosing the penalty again.
 func (g *GLM) nextSmoothingStage() {
-	share := iterativeWidth
-	if g.Thorough {
-		share = exactWidth
-	}
-	if g.smoothingStage < lastStage && g.smoothingWidth() > share*min(g.objective, g.Smoothing) {
+	if g.Narrows(g.smoothingStage, g.objective, g.Thorough) {
 		g.smoothingStage++
 		g.selections = maxSelections // keep the penalty of the first stage
 		g.restart()

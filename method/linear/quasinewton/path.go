@@ -4,7 +4,6 @@ import (
 	"math"
 
 	"parley/internal/linalg"
-	"parley/internal/param"
 	"parley/internal/storage/record"
 	"parley/method/linear/lbfgs"
 	"parley/method/linear/penalty"
@@ -157,15 +156,6 @@ const (
 	mostBias  = 2.5e-3
 )
 
-// The kink of the pinball (quantile) loss is smoothed, over a width that shrinks in stages. Each stage costs passes, and
-// brings the fit closer to the exact quantile.
-const (
-	// lastWidth ends the stages when the width is at most this fraction of both the objective and the initial width.
-	lastWidth = 0.02
-	// lastStage ends them in any case, even if the objective is 0. The width is then a millionth of the initial one.
-	lastStage = 10
-)
-
 // converge decides the next action of the final fit. The fit descends to the chosen strength, narrows the smoothing of
 // the pinball loss if there is one, and ends when it has converged.
 func (p *path) converge(pass *passSums) action {
@@ -177,8 +167,7 @@ func (p *path) converge(pass *passSums) action {
 	}
 	// stage counts how often the smoothing has been narrowed, each time to a quarter. narrows says that it will be
 	// again.
-	narrows := p.Smoothing > 0 && p.stage < lastStage &&
-		param.SmoothingAt(p.Smoothing, p.stage) > lastWidth*min(p.objective, p.Smoothing)
+	narrows := p.Narrows(p.stage, p.objective, false)
 	measure, threshold := p.stoppingRule()
 	if narrows {
 		measure = p.recentDecrease()
