@@ -61,6 +61,13 @@ func (l *LineSearch) SetTrial(b Block) {
 	linalg.Axpy(b.Slot(SlotTrial), b.Slot(SlotPoint), b.Slot(SlotWork), float32(-l.StepLength))
 }
 
+// Slope returns a block's part of the change of the objective from the accepted point to the trial point, to first
+// order. It is computed from the two points rather than the direction, since constraints may have bent the step.
+func Slope(b Block) float64 {
+	gradient := b.Slot(SlotGradient)
+	return linalg.DotSingles(gradient, b.Slot(SlotTrial)) - linalg.DotSingles(gradient, b.Slot(SlotPoint))
+}
+
 // Rejects reports whether a step fails the Armijo condition. change is what it has changed the objective by, and may be
 // NaN. slope is the change that the gradient predicts, which is its dot product with the step, and so is negative.
 func (l *LineSearch) Rejects(change, slope float64) bool {
@@ -90,4 +97,18 @@ func (l *LineSearch) End() {
 	l.Reach = min(1, max(leastReach, reachGrowth*l.Reach))
 	l.StepLength = 0
 	l.Backtracks = 0
+}
+
+// MinWindow is the fewest steps by whose decrease of the objective a fit may be judged. A single step may be small only
+// because the line search has shortened it.
+const MinWindow = 2
+
+// RecentDecrease returns what the recent steps of a fit have together decreased its objective by. steps is the number
+// of all its steps, and decreases has what the last ones have gained, latest first.
+//
+// The recent steps are the last third, but at least MinWindow, and at most as many as decreases has room for. A window
+// that grows keeps slow progress from being mistaken for convergence.
+func RecentDecrease(decreases []float64, steps int) float64 {
+	window := max(MinWindow, min(len(decreases), steps/3))
+	return linalg.Sum(decreases[:min(steps, window)])
 }

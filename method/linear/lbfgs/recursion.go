@@ -9,10 +9,24 @@ import (
 // This file computes the search direction of L-BFGS. The solver of each range (quasinewton or gam) has an identical
 // Recursion, and calls it after it has accepted a point.
 //
-// The vectors are divided among the ranges. A slot is one vector, with a float for each parameter (key), and a Block is
-// some adjacent keys of a range. SlotTrial has the point that the workers have just evaluated, SlotPoint the last
-// accepted one, and SlotGradient the gradient there. SlotWork is the vector that the recursion transforms.
-// linalg.Axpy(dst, y, x, a) sets dst to y + a·x.
+// The vectors are divided among the ranges. linalg.Axpy(dst, y, x, a) sets dst to y + a·x.
+
+// A range stores several floats for each key (parameter), called slots. One slot of all keys forms a vector. A solver
+// begins its slots with these. Its own follow, and somewhere among them the history (see NewRecursion).
+const (
+	SlotTrial    = iota // the trial point, which the workers evaluate in the next pass
+	SlotPoint           // the last accepted point, which is the model
+	SlotGradient        // the gradient of the smooth part of the objective at the accepted point
+	SlotWork            // the vector of the two-loop recursion, and then the direction in which the objective rises
+	FirstOwnSlot        // the first slot that the solver may use for itself
+)
+
+// Block is some adjacent keys of a range. Sums are computed block by block, and the solver adds those in a fixed order,
+// so that their rounding does not depend on how the keys are divided among ranges.
+type Block interface {
+	// Slot returns the block's part of a vector, which the caller may change.
+	Slot(s int) []float32
+}
 
 // Recursion is the scalar state of the two-loop recursion (Nocedal and Wright, "Numerical Optimization", algorithm
 // 7.4), which multiplies the gradient g by an approximation of the inverse Hessian. That approximation is the solver's

@@ -16,10 +16,9 @@
 //
 //   - settings.go has Settings and New.
 //   - glm.go has GLM, which chooses each pass and decides when to stop.
-//   - A Newton step comes from conjugate gradients (newton.go) or from the exact Hessian (exact.go). linesearch.go
-//     accepts or shortens it.
-//   - The L2 strength is chosen by an information criterion (criterion.go), or by package penalty. Its validation losses
-//     come from one fold after the other (crossvalidate.go), or from all folds in the same passes (foldsearch.go).
-//   - quantile.go narrows the smoothing of the pinball loss in stages.
-//   - stages.go lets another optimizer run a GLM several times.
+//   - A Newton step comes from conjugate gradients (newton.go) or from the exact Hessian (exact.go). The line search
+//     of newton.go accepts or shortens it.
+//   - The L2 strength is chosen by an information criterion (criterion.go), or by package penalty. Its validation
+//     losses come from one fold after the other (crossvalidate.go), or from all in the same passes (foldsearch.go).
+//   - stages.go runs a GLM several times: for another optimizer, or to narrow the smoothing of the pinball loss.
 package newton

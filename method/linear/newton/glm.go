@@ -62,7 +62,7 @@ type glmState struct {
 	level          float64 // the L2 strength is that of the settings times 10^level
 	firstResidual  float64 // r·z at the start of the conjugate gradients
 	selections     int     // how often the criterion has chosen a penalty
-	smoothingStage int     // how often the corner of the pinball loss has been narrowed (quantile.go)
+	smoothingStage int     // how often the corner of the pinball loss has been narrowed (stages.go)
 	damping        float64 // the damping that workers add to the next Hessian (exact.go)
 	foldsDone      int     // the number of folds that the cross-validation has completed
 }

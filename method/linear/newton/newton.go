@@ -45,10 +45,13 @@ type newton struct {
 
 // newtonState is the scalar state of newton. It is the same on all ranges, and checkpoints store it.
 type newtonState struct {
-	// lineSearch has loss and weight, the sums of the rows' losses and sample weights at the trial point. Its objective
-	// and gradientNorm (squared) are those of the accepted point, and iterations counts the accepted points. The trial
-	// point is stepLength·s away, after the step has been shortened backtracks times.
-	lineSearch
+	loss         float64 // the sum of the rows' losses at the trial point
+	weight       float64 // the sum of their sample weights
+	iterations   int     // the number of accepted points
+	objective    float64 // the mean loss plus the penalty at the accepted point
+	gradientNorm float64 // the squared norm of its gradient there
+	stepLength   float64 // the distance of the trial point, as a multiple of the Newton step
+	backtracks   int     // how often the current step has been shortened
 	// task is what workers compute next: Diagonal at a trial point, Product during conjugate gradients, and Over at the
 	// end. GLM also sets ValidationLoss.
 	task param.FullBatchTask
@@ -63,6 +66,9 @@ func (s *newtonState) Memory() record.Fields {
 	return record.Fields{&s.task, &s.loss, &s.weight, &s.iterations, &s.objective, &s.gradientNorm, &s.initial,
 		&s.predicted, &s.cgSteps, &s.backtracks, &s.stepLength}
 }
+
+// Loss implements optim.FullBatchOptimizer.
+func (s *newtonState) Loss() float64 { return s.loss }
 
 // restart begins a new minimization at the trial point, after the objective has changed.
 func (s *newtonState) restart() {
@@ -106,6 +112,21 @@ const (
 	cgTruncation = 0.3
 	// maxCGSteps limits the conjugate gradient steps, which might never end if the objective has no minimum.
 	maxCGSteps = 250
+)
+
+// These are for the backtracking line search, in which each trial point costs a pass.
+const (
+	// armijo is the fraction of the predicted decrease that a step must achieve. This customary value accepts nearly
+	// any decrease.
+	armijo = 1e-4
+	// flatTolerance is a relative change of the objective that counts as rounding error.
+	flatTolerance = 1e-10
+	// After maxBacktracks the step is at most a millionth of its first length, and the optimizer ends.
+	maxBacktracks = 20
+	// shrinkMin and shrinkMax bound the factor of one backtrack, so that a poorly fitting parabola neither collapses
+	// the step nor leaves it nearly as it was.
+	shrinkMin = 0.1
+	shrinkMax = 0.5
 )
 
 // Task implements optim.FullBatchOptimizer. Where workers send H itself, that replaces its diagonal.
@@ -213,6 +234,31 @@ func (m *newton) beginConjugate() {
 	m.cgSteps = 0
 }
 
+// accepts reports whether a trial point satisfies the Armijo condition. objective and gradientNorm are those of the
+// trial point. change is the first-order prediction of the change of the objective, and is negative. It also accepts an
+// objective that is equal up to rounding if the gradient is shorter (Hager, Zhang, "A new conjugate gradient method
+// with guaranteed descent", SIAM J. Optim. 2005). The first point has nothing to be compared with, and is always
+// accepted. Any later one fails the comparisons if its objective is +Inf or NaN.
+func (s *newtonState) accepts(objective, change, gradientNorm float64) bool {
+	return s.iterations == 0 || objective <= s.objective+float64(armijo*change) ||
+		objective <= s.objective+s.roundingError() && gradientNorm < s.gradientNorm
+}
+
+// roundingError returns the change of the objective that counts as none.
+func (s *newtonState) roundingError() float64 { return float64(flatTolerance * math.Abs(s.objective)) }
+
+// Shortening returns the factor by which a rejected step shrinks: to the minimum of the parabola with the observed
+// change of the objective and the linear one that the initial slope predicts, but to between 0.1 and 0.5 of its length.
+// The line search of package lbfgs uses it too.
+func Shortening(observed, linear float64) float64 {
+	// At the fraction t of the step, the parabola is linear·t + rise·t². If it has no minimum, or the objective has
+	// overflowed, the step shrinks as much as is allowed.
+	if rise := observed - linear; rise > 0 && rise <= math.MaxFloat64 {
+		return min(shrinkMax, max(shrinkMin, -linear/(2*rise)))
+	}
+	return shrinkMin
+}
+
 // accept makes the trial point the accepted one.
 func (m *newton) accept(objective, gradientNorm float64) {
 	m.iterations++
@@ -221,10 +267,8 @@ func (m *newton) accept(objective, gradientNorm float64) {
 	copy(m.Slot(optim.SlotPoint), m.Slot(optim.SlotTrialPoint))
 }
 
-// backtrack shortens the step after a rejected trial point, or gives up.
+// backtrack shortens the step after a rejected trial point, whose objective is value, or gives up.
 func (m *newton) backtrack(value float64) {
-	// value is the objective at the trial point. Shortening fits a parabola to the observed change and the initial
-	// slope, and returns the factor that leads to its minimum, limited to between 0.1 and 0.5.
 	m.stepLength *= Shortening(value-m.objective, m.linearChange())
 	m.backtracks++
 	if m.backtracks >= maxBacktracks {
@@ -293,7 +337,7 @@ func (m *newton) truncates(gain float64) bool {
 
 // startLineSearch tries the full step s, or ends the optimizer if its predicted decrease is negligible.
 func (m *newton) startLineSearch() {
-	// roundingError is 1e-10 of the objective. The negation also ends the optimizer on NaN.
+	// The negation also ends the optimizer on NaN.
 	if !(-m.predicted > m.roundingError()) {
 		m.end()
 		return

@@ -5,7 +5,7 @@
 // A level is one of the path's decreasing strengths. For each fold, a solver holds out that fold's rows, and fits
 // level after level, each from the weights of the one before. It passes a level's loss to Record, and goes on while
 // TriesWeaker says so. It then calls EndFold. After the last fold, or when IsLate, it trains on all rows with the
-// strength that Best returns. The thresholds here trade passes over the rows against the risk of missing a better level.
+// strength that Best returns. The thresholds here trade passes against the risk of missing a better level.
 //
 // The dispersion is the number by which a row's loss is divided to give its negative log-likelihood. Divided by the
 // effective number of rows it is the noise, which is one nat of log-likelihood in units of the mean loss. The null
