@@ -4,9 +4,9 @@ import (
 	"math"
 
 	"parley/internal/linalg"
-	"parley/internal/param"
 	"parley/internal/storage/record"
 	"parley/method/linear/lbfgs"
+	"parley/method/linear/penalty"
 	"parley/ps/optim"
 )
 
@@ -48,31 +48,24 @@ type path struct {
 	decreases  [maxWindow]float64 // what the most recent steps decreased the objective by, latest first
 
 	// The rest is the state of the search.
-	validation       float64   // the mean validation loss at the accepted point
-	lossBefore       float64   // the mean training loss at the end of the previous level
-	validationBefore float64   // the mean validation loss at that time
-	levelLosses      []float64 // the mean validation loss at each level of this fold
-	totalLosses      []float64 // for each level, the weighted validation loss summed over the completed folds
-	totalWeight      float64   // the total weight of those folds' validation rows
+	validation       float64         // the mean validation loss at the accepted point
+	lossBefore       float64         // the mean training loss at the end of the previous level
+	validationBefore float64         // the mean validation loss at that time
+	levels           *penalty.Search // the validation losses at the end of each level
 }
 
 // newPath returns a path at level 0 of the first fold, or of the final fit if there is no search. m.folds is the number
 // of validation folds, and 0 without a search.
 func newPath(m *Method) *path {
-	n := len(m.Strengths)
-	return &path{
-		Method:      m,
-		task:        task{fold: min(1, m.folds)},
-		levelLosses: make([]float64, n),
-		totalLosses: make([]float64, n),
-	}
+	levels := penalty.Path{Strengths: m.Strengths, Usual: m.Usual, Rough: true}
+	return &path{Method: m, task: task{fold: min(1, m.folds)}, levels: penalty.NewSearch(levels, m.NewtonSettings)}
 }
 
 // fields lists the state in the order in which checkpoints store it.
 func (p *path) fields() record.Fields {
 	return record.Fields{p.task.fields(), &p.passes, &p.level, &p.chosen, &p.stalls,
 		&p.objective, &p.gain, &p.steps, p.decreases[:], &p.decrement, &p.dispersion,
-		&p.validation, &p.lossBefore, &p.validationBefore, p.levelLosses, p.totalLosses, &p.totalWeight}
+		&p.validation, &p.lossBefore, &p.validationBefore, p.levels.Losses, p.levels.Totals, &p.levels.Weight}
 }
 
 // strength returns the L2 strength that the path currently adds to the job's own penalties.
@@ -163,15 +156,6 @@ const (
 	mostBias  = 2.5e-3
 )
 
-// The kink of the pinball (quantile) loss is smoothed, over a width that shrinks in stages. Each stage costs passes, and
-// brings the fit closer to the exact quantile.
-const (
-	// lastWidth ends the stages when the width is at most this fraction of both the objective and the initial width.
-	lastWidth = 0.02
-	// lastStage ends them in any case, even if the objective is 0. The width is then a millionth of the initial one.
-	lastStage = 10
-)
-
 // converge decides the next action of the final fit. The fit descends to the chosen strength, narrows the smoothing of
 // the pinball loss if there is one, and ends when it has converged.
 func (p *path) converge(pass *passSums) action {
@@ -183,8 +167,7 @@ func (p *path) converge(pass *passSums) action {
 	}
 	// stage counts how often the smoothing has been narrowed, each time to a quarter. narrows says that it will be
 	// again.
-	narrows := p.Smoothing > 0 && p.stage < lastStage &&
-		param.SmoothingAt(p.Smoothing, p.stage) > lastWidth*min(p.objective, p.Smoothing)
+	narrows := p.Narrows(p.stage, p.objective, false)
 	measure, threshold := p.stoppingRule()
 	if narrows {
 		measure = p.recentDecrease()
