@@ -12,7 +12,6 @@
 package softmax
 
 import (
-	"context"
 	"slices"
 	"sync"
 
@@ -21,8 +20,6 @@ import (
 	"parley/internal/numeric/metric"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
-	"parley/internal/plan"
-	"parley/internal/plan/choice"
 	"parley/internal/rows/batch"
 )
 
@@ -298,13 +295,4 @@ func (m *Model) Probabilities(dst []float32, rows *batch.CSR, weights []float32)
 		dst = linalg.AppendSingles(dst, margins[:n*classes])
 	}
 	return dst
-}
-
-// Hooks are the kind.Hooks of softmax regression.
-type Hooks struct{}
-
-// Prepare chooses the learning rate of a large model by pilot fits to the sample.
-func (Hooks) Prepare(_ context.Context, s *choice.Sample, found *plan.SampleStatistics) error {
-	found.Prepared = s.ClassPilot(found.Statistics)
-	return nil
 }
