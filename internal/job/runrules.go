@@ -5,7 +5,7 @@ import "parley/internal/job/kind"
 // RunRules is the version of this release's training rules: its arithmetic, its division of the work, and the messages
 // of a job. Raise it when any of these changes, and keep no code for the earlier version. Nodes of different versions
 // then never work on the same job, and interrupted jobs are migrated (docs/adr/0050-one-implementation.md).
-const RunRules = 22
+const RunRules = 23
 
 // Run.Rules never selects an algorithm. The methods below say only what the checkpoints of earlier versions mean: which
 // rows and features their parameters belong to, and in which units and layout they are stored. Version 1 is written as 0.
